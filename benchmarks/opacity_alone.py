@@ -18,7 +18,7 @@ from motionveil._core.atomic_files import hidden_name, remove
 from motionveil._core.errors import OptionError
 from motionveil._core.streams import fork
 from motionveil.cli import obfuscate
-from motionveil.obfuscation.factory import choose_region
+from motionveil.obfuscation.factory import assemble, choose_region
 from motionveil.pipeline.jobs import BatchSettings
 
 
@@ -69,6 +69,7 @@ class OpacityAlone(Run):
         self.folder.mkdir(parents=True, exist_ok=True)
         where, networks = self._settings_of_all
         region, _ = choose_region(where, networks)
+        flow = assemble(networks.preset, region, networks.flow).flow
         temporary = hidden_name(record)
         try:
             with (
@@ -76,7 +77,7 @@ class OpacityAlone(Run):
                 zipfile.ZipFile(temporary, "w", zipfile.ZIP_STORED) as kept,
             ):
                 there = list[int]()
-                found, given = fork(networks.people().stream(motionveil.with_motion(source, networks.flow)))
+                found, given = fork(networks.people().stream(motionveil.with_motion(source, flow)))
                 for opacities, one in zip(region.stream(given), found, strict=True):
                     for opacity, people in zip(opacities, one.people or (), strict=True):
                         kept.writestr(f"{len(there):06d}", packed(ops.to_host(opacity)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from motionveil._core.types import Person
-from motionveil.people.body import limbs_of, occupied, outlines, torso_of
+from motionveil.people.body import body_model, occupied, torso_of
 
 from .bodies import standing
 
@@ -22,8 +22,7 @@ def test_a_torso_is_as_long_as_it_looks_from_the_front() -> None:
 
 def test_limbs_reach_from_joint_to_joint() -> None:
     joints = standing(80)
-    limbs = list(limbs_of(joints, torso_of(joints)))
-    drawn = outlines(limbs, torso_of(joints)).reshape(-1, 2)
+    drawn = body_model().outlines(joints)[:-1].reshape(-1, 2)
     assert drawn[:, 0].min() == pytest.approx(80 - 14, abs=4)
     assert drawn[:, 1].max() == pytest.approx(110, abs=3)
     seen = occupied([Person(1, joints)], SIZE)

@@ -15,12 +15,14 @@ import numpy as np
 from .. import ops
 from .._core.errors import OptionError, WeightsError
 from .._core.types import Float32Array, Point, UInt8Array
-from ..models.engine import InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
+from ..models.engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from ..models.weights import find_weights, weights_sha256
+from .focus import pooled, windows
 
 ASSETS = Path(__file__).resolve().parents[1] / "assets"
 ENCODER_PATH, SIGNS_PATH = ASSETS / "parts_encoder.onnx", ASSETS / "signs_encoder.onnx"
 MULTIPLE = 32  # the parts encoder downsamples its input five times by two
+_STRIDE = 4  # pixels of its input per descriptor
 PERSON = 40  # minimum height of a detectable person, in pixels of the network's input
 _DETAIL, _MAX_DETAIL = 1080, 4320  # default and maximum short side of the high-resolution pass
 _UPRIGHT = 0.9  # cosine that upright people often reach, and hardly anything else does
@@ -85,6 +87,14 @@ class Detailed(Protocol):
 
 
 @runtime_checkable
+class Focusing(Protocol):
+    """An extractor that can skip parts of frames."""
+
+    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+        """Compute descriptors at least inside a mask (h, w) that spans the frames. The others may be zero."""
+
+
+@runtime_checkable
 class OrientationAware(Protocol):
     """An extractor that can also estimate the orientation of a frame."""
 
@@ -139,7 +149,8 @@ class PartsEncoder:
             raise OptionError(f"the smallest person must be at least 1 pixel high, not {smallest_person:g}")
         self.short_side, self.levels, self.mirrored = short_side, levels, mirrored
         self.smallest_person = smallest_person
-        self.network: InferenceNetwork = load_network(ENCODER_PATH, engine=engine, precision=precision, threads=threads)
+        source = FileSource.read(ENCODER_PATH, dynamic=True)
+        self.network: InferenceNetwork = load_network(source, engine=engine, precision=precision, threads=threads)
         self.channels = 64
         self.fingerprint = f"parts-encoder:{self.network.digest[:16]}"
 
@@ -161,10 +172,21 @@ class PartsEncoder:
 
     def __call__(self, frames: UInt8Array) -> DescriptorGrid:
         """Compute descriptors (T, h, w, 64) of (T, H, W, 3) uint8 RGB frames; cells are 4x4 input pixels."""
-        descriptors, certainty = self._run(frames, 0)
+        return self.within(frames, np.ones((1, 1), bool))
+
+    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+        """See `Focusing`. Coarse levels process whole frames, and add their detections to the focus."""
+        if self.smallest_person is not None:  # such people may leave no trace at lower resolutions
+            focus = np.ones_like(focus)
+        sizes = (self.input_size(frames.shape[1], frames.shape[2], level) for level in range(self.levels))
+        images, *smaller = (_resized(frames, size) for size in sizes)
+        levels = [self._run(each) for each in smaller]
+        masks = [focus, *(ops.to_host(certainty).max(0) >= _COARSE for _, certainty in levels)]
+        blocks = (images.shape[1] // MULTIPLE, images.shape[2] // MULTIPLE)
+        descriptors, certainty = self._run_blocks(images, np.max([pooled(mask, blocks) for mask in masks], 0))
         cells = (descriptors.shape[1], descriptors.shape[2])
-        for level in range(1, self.levels):
-            for index, (coarse, coarse_certainty) in enumerate(zip(*self._run(frames, level), strict=True)):
+        for level in levels:
+            for index, (coarse, coarse_certainty) in enumerate(zip(*level, strict=True)):
                 coarse_certainty = confirmed(ops.resize_map(coarse_certainty, cells), certainty[index])
                 is_better = coarse_certainty > certainty[index]
                 descriptors[index][is_better] = ops.resize_map(coarse, cells)[is_better]
@@ -190,12 +212,25 @@ class PartsEncoder:
         certainties = (self.network(ops.turn(small, quarters))[1] for quarters in range(4))
         return [float((ops.to_host(certainty) >= _UPRIGHT).mean()) for certainty in certainties]
 
-    def _run(self, frames: UInt8Array, level: int) -> tuple[Float32Array, Float32Array]:
+    def _run_blocks(self, images: UInt8Array, blocks: ops.Mask) -> tuple[Float32Array, Float32Array]:
+        """Like `_run`, on a mask of blocks of 32 pixels. Results are zero far from these."""
+        if blocks.all():
+            return self._run(images)
+        shape, device = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE), ops.device_of(images)
+        descriptors, certainty = ops.zeros((*shape, self.channels), device=device), ops.zeros(shape, device=device)
+        for top, bottom, left, right in windows(blocks):
+            pixels, cells = (
+                np.s_[:, top * side : bottom * side, left * side : right * side]
+                for side in (MULTIPLE, MULTIPLE // _STRIDE)
+            )
+            descriptors[cells], certainty[cells] = self._run(images[pixels])
+        return descriptors, certainty
+
+    def _run(self, images: UInt8Array) -> tuple[Float32Array, Float32Array]:
         """Descriptors (T, h, w, 64), and their maximum cosine with the built-in templates, (T, h, w)."""
-        small = _resized(frames, self.input_size(frames.shape[1], frames.shape[2], level))
-        descriptors, certainty = self.network(small)[:2]
+        descriptors, certainty = self.network(images)[:2]
         if self.mirrored:
-            mirrored, half = self.network(ops.mirror(small)), np.float32(0.5)
+            mirrored, half = self.network(ops.mirror(images)), np.float32(0.5)
             descriptors = (descriptors + ops.mirror(mirrored[0])) * half
             certainty = (certainty + ops.mirror(mirrored[1])) * half
         return descriptors, certainty

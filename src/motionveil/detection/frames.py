@@ -20,7 +20,7 @@ Between = Literal["greatest", "mixed"]
 """How opacity between two keyframes is computed: the greatest of both predictions, which covers most, or a blend
 weighted by temporal distance (mixed), which is closest to running the network on the frame.
 """
-Positions = list[tuple[Float32Array | None, Float32Array | None]]
+Positions = list[tuple[Float32Array | None, ...]]
 
 _SHORTEST = Fraction(1, 1000)  # minimum seconds between frames; with broken timestamps, groups would fill the memory
 _SMALL_SIDE = 120  # short side in pixels of the images in which changes are detected
@@ -31,7 +31,7 @@ class Frame(NamedTuple):
     """A frame, with its entries of the attributes of `Clip`.
 
     pts: seconds, at least a millisecond after the previous frame. begins: whether this is the first frame of a scene or
-    of a section of a long video. section: the number of the section that begins, if any.
+    of a section of a long video. section: the number of the section that begins, if any. new: see `new_pixels`.
     """
 
     image: UInt8Array
@@ -41,6 +41,7 @@ class Frame(NamedTuple):
     section: int | None = None
     people: tuple[Person, ...] = ()
     hints: Float32Array | None = None
+    new: ops.Mask | None = None
 
 
 def frames_of(clips: Iterable[Clip], section: float) -> Iterator[Frame]:
@@ -91,7 +92,9 @@ def groups_of(
         if surprise is not None and every != 1:
             before, image = image, small_grey(frame.image)
             if before is not None and frame.flow is not None:
-                is_due |= new_fraction(before, image, frame.flow) > surprise
+                new = new_pixels(before, image, frame.flow)
+                group[-1] = frame._replace(new=new)
+                is_due |= bool(new.mean() > surprise)
         if is_due:
             yield group
             group, last = [], frame.pts
@@ -195,11 +198,11 @@ def small_grey(image: UInt8Array) -> Float32Array:
     """Downsample a frame (H, W, 3) to a grey image (h, w), in which changes are detected."""
     scale = _SMALL_SIDE / min(image.shape[:2])
     size = (max(1, round(image.shape[0] * scale)), max(1, round(image.shape[1] * scale)))
-    return ops.as_float32(ops.grey(ops.resize_image(image, size)))
+    return ops.as_float32(ops.resize_grey(image, size))
 
 
-def new_fraction(before: Float32Array, now: Float32Array, flow_to_previous: Float32Array) -> float:
-    """Return the fraction of a frame that differs from the motion-compensated previous one.
+def new_pixels(before: Float32Array, now: Float32Array, flow_to_previous: Float32Array) -> ops.Mask:
+    """Return a mask (h, w) of the pixels that differ from the motion-compensated previous frame.
 
     This detects people who step out from behind something, or appear for a few frames only. Both frames are given by
     `small_grey`. Errors of flow by a pixel, global changes of brightness and isolated pixels do not count.
@@ -207,5 +210,4 @@ def new_fraction(before: Float32Array, now: Float32Array, flow_to_previous: Floa
     expected = ops.warp(before, ops.resize_flow(flow_to_previous, (now.shape[0], now.shape[1])))
     expected = expected + (now.mean() - expected.mean())
     above, below = now - ops.dilate(expected, 1.5), -ops.dilate(-expected, 1.5) - now
-    new = ops.as_float32(ops.greatest([above, below]) > _CHANGED)
-    return float((-ops.dilate(-new, 1.0)).mean())
+    return ~ops.dilate_mask(ops.to_host(ops.greatest([above, below])) <= _CHANGED, 1)

@@ -55,8 +55,8 @@ class PersonDetector:
 
     def __init__(self, *, short_side: int = 320, threads: int | None = None) -> None:
         self.short_side = short_side
-        self._encoder = load_network(FileSource.read(ENCODER_PATH, FEATURES), threads=threads)
-        self._detector = load_network(DETECTOR_PATH, threads=threads)
+        self._encoder = load_network(FileSource.read(ENCODER_PATH, FEATURES, dynamic=True), threads=threads)
+        self._detector = load_network(FileSource.read(DETECTOR_PATH, dynamic=True), threads=threads)
 
     def at(self, short_side: int) -> PersonDetector:
         """The same networks with another input size, without reloading."""
@@ -156,8 +156,8 @@ class PoseEstimator:
         across, down = np.cos(square.angle) * scale, np.sin(square.angle) * scale
         turned = np.array([[across, -down], [down, across]], np.float32)
         middle = np.array([square.x, square.y], np.float32)
-        points = (ops.pixel_grid(_SIDE, _SIDE) - (_SIDE - 1) / 2) @ turned.T + middle
-        crop = ops.sample_image(image, points.astype(np.float32), border="zero")
+        corner = middle - turned.sum(1) * (_SIDE - 1) / 2
+        crop = ops.sample_affine(image, np.column_stack([turned, corner]), (_SIDE, _SIDE))
         network = self._network_of_outlines if outline else self._network
         found, certainty, *silhouettes = network(crop[None].astype(np.float32) / 255)
         raw = ops.to_host(found).reshape(-1, 5)[: _RIM + 1]

@@ -28,12 +28,12 @@ class Background:
 
     def __init__(self) -> None:
         self._picture: UInt8Array | None = None
-        self._visible = np.zeros((1, 1), np.float32)
+        self._visible = np.zeros((1, 1), bool)
         self._gain = np.ones(3, np.float32)  # change of brightness per channel that `_picture` does not contain yet
 
     def reset(self, image: UInt8Array) -> None:
         """Replace the background by a frame without hidden pixels, (h, w, 3)."""
-        self._picture, self._visible, self._gain = image, np.ones(image.shape[:2], np.float32), np.ones(3, np.float32)
+        self._picture, self._visible, self._gain = image, np.ones(image.shape[:2], bool), np.ones(3, np.float32)
 
     def advance(
         self,
@@ -49,7 +49,7 @@ class Background:
         Args:
             image: The frame, (h, w, 3).
             hidden: (h, w).
-            camera: Flow of the background to the previous frame, (h, w, 2); None for a static camera.
+            camera: Flow of the background to the previous frame, on any grid; None for a static camera.
             cut: Whether a scene begins; earlier frames are then ignored.
             signs: Hidden pixels that are always inpainted, (h, w). Text that was missed in earlier frames would
                 otherwise stay readable.
@@ -57,39 +57,40 @@ class Background:
         if not hidden.any():
             self.reset(image)
             return image
-        visible = (ops.dilate(hidden.astype(np.float32), _MARGIN) == 0).astype(np.float32)
+        visible = ~ops.dilate_mask(hidden, _MARGIN)
         if self._picture is None or cut:
-            behind, self._gain = _extrapolated(image, visible > 0), np.ones(3, np.float32)
+            behind, self._gain = _extrapolated(image, visible), np.ones(3, np.float32)
         else:
             behind = image.copy()
             box = ops.box_of(hidden, _SURROUNDINGS)
             behind[box] = self._propagated(image, visible, camera, box)
         if signs is not None and signs.any():
-            behind = _inpainted(behind, ops.dilate(signs.astype(np.float32), _MARGIN) > 0)
+            behind = _inpainted(behind, ops.dilate_mask(signs, _MARGIN))
         self._picture, self._visible = behind, visible
         return behind
 
     def _propagated(
-        self, image: UInt8Array, visible: Float32Array, camera: Float32Array | None, box: tuple[slice, slice]
+        self, image: UInt8Array, visible: ops.Mask, camera: Float32Array | None, box: tuple[slice, slice]
     ) -> UInt8Array:
         """Part of a frame, with the last background, moved with the camera, in place of hidden pixels."""
         assert self._picture is not None
         now, is_visible, was_visible, behind = image[box], visible[box], self._visible[box], self._picture[box]
         if camera is not None:
-            corner = np.array([box[1].start, box[0].start], np.float32)
-            points = ops.pixel_grid(now.shape[0], now.shape[1]) + corner + camera[box]
+            points = ops.resize_flow(camera, visible.shape)[box].copy()
+            points[..., 0] += np.arange(box[1].start, box[1].stop, dtype=np.float32)
+            points[..., 1] += np.arange(box[0].start, box[0].stop, dtype=np.float32)[:, None]
             behind = ops.sample_image(self._picture, points, border="replicate")
         # Changes of brightness are accumulated until they reach one level.
         coarse = np.s_[::_STEP, ::_STEP]
-        seen = np.minimum(is_visible, was_visible)[coarse] > 0
-        before = behind[coarse][seen].astype(np.float32)
-        if len(before):
-            change = (now[coarse][seen] - before).clip(-_MAX_CHANGE, _MAX_CHANGE)
-            self._gain = self._gain * (1 + change.mean(0) / before.mean(0).clip(1))
+        seen = is_visible[coarse] & was_visible[coarse]
+        if seen.any():
+            before, after = (np.moveaxis(each[coarse], -1, 0).astype(np.float32, order="C") for each in (behind, now))
+            change = (after - before).clip(-_MAX_CHANGE, _MAX_CHANGE)
+            self._gain *= 1 + (change * seen).sum((1, 2)) / (before * seen).sum((1, 2)).clip(seen.sum())
         if np.abs(self._gain - 1).max() * 255 >= 1:
-            behind, self._gain = ops.as_uint8(behind * self._gain), np.ones(3, np.float32)
+            behind, self._gain = ops.scale_image(behind, self._gain), np.ones(3, np.float32)
         # Large, newly hidden regions that did not change are people who are detected late. Remove them.
-        new = (is_visible == 0)[coarse] & (was_visible > 0)[coarse]
+        new = ~is_visible[coarse] & was_visible[coarse]
         thick = ops.depth(new) >= max(2, _MIN_DEPTH * min(now.shape[:2]) / _STEP)
         if thick.any():
             _, numbers = ops.pieces(new)
@@ -98,7 +99,7 @@ class Background:
             if late:
                 person = ops.dilate(np.isin(numbers, late).astype(np.float32), 1.0)
                 behind = _inpainted(behind, ops.resize_map(person, (now.shape[0], now.shape[1])) > 0)
-        return ops.blend(behind, now, is_visible)
+        return ops.blend(behind, now, is_visible.astype(np.float32))
 
 
 def _inpainted(image: UInt8Array, mask: ops.Mask) -> UInt8Array:

@@ -1,6 +1,7 @@
 """Draws people as figures from their joints, and everything else that is hidden from a map of parts."""
 
 from collections.abc import Callable
+from functools import reduce
 from typing import NamedTuple, Self
 
 import numpy as np
@@ -8,7 +9,7 @@ import numpy.typing as npt
 
 from .. import ops
 from .._core.types import Float32Array, Part, UInt8Array
-from ..people.body import EARS, limbs_of, outlines, torso_of
+from ..people.body import EARS, JOINTS, body_model, torso_of
 
 # Muted colours, because networks classify bright ones as drawings. Skin and hair are the same for all figures.
 SKIN, HAIR = (196, 150, 122), (56, 42, 35)
@@ -31,6 +32,7 @@ _SHADE, _LEVEL = 0.5, 0.62  # contrast of light and shadow, and the light on a f
 _STEEP = 0.75  # vertical component of surface normals; lower values exaggerate the relief
 _LIGHT = (-0.295, -0.738, 0.59)  # direction of the light: from above, and a little from the left
 _SOFT = 0.7  # smoothing of outlines, in pixels
+_ROOM = 4  # pixels around a figure, for that smoothing
 
 # Regions without a figure are drawn only if they contain one of these parts; in frames without figures, also a hand.
 _DISTINCTIVE = (Part.HAIR, Part.FACE, Part.OTHER)
@@ -71,30 +73,28 @@ def draw_figure(
         size: (height, width) of the picture.
         is_hidden: Whether a point (x, y) is hidden. Limbs are drawn if their middle is.
     """
-    torso = torso_of(joints)
-    limbs = [limb for limb in limbs_of(joints, torso) if is_hidden(limb.middle)]
-    head = _Head.of(joints, torso)
-    has_head = is_hidden(head.middle)
-    reach = [limb.begin[:2] for limb in limbs] + [limb.end[:2] for limb in limbs] + [head.middle] * int(has_head)
-    if not reach:
+    torso, limbs = torso_of(joints), body_model()
+    head, depths, outlines = _Head.of(joints, torso), limbs.depths(joints), limbs.outlines(joints)
+    has_head, middles = is_hidden(head.middle), limbs.ends.mean(1) @ joints[:JOINTS, :2]
+    order = [index for index in np.argsort(-depths[:-1], kind="stable").tolist() if is_hidden(middles[index])]
+    if not order and not has_head:
         return None
-    room = 0.35 * torso + 2 * head.radius * int(has_head) + 2
-    first = np.floor(np.min(reach, 0) - room).clip(0).astype(int)
-    last = np.minimum(np.ceil(np.max(reach, 0) + room).astype(int), size[::-1])
+    corners = head.middle + 1.5 * head.radius * np.array([[-1], [1]])
+    reach = np.concatenate([outlines[order].reshape(-1, 2), corners[: 2 * has_head]])
+    first = np.floor(reach.min(0) - _ROOM).clip(0).astype(int)
+    last = np.minimum(np.ceil(reach.max(0) + _ROOM).astype(int), size[::-1])
     if (first >= last).any():
         return None
     what, table = np.zeros((last[1] - first[1], last[0] - first[0]), np.uint8), np.zeros((256, 3), np.uint8)
     table[_TRUNK], table[_FACE], table[_HAIR] = colours[[Part.TORSO, Part.FACE, Part.HAIR]]
-    ordered = sorted(limbs, key=lambda limb: -limb.depth)
-    behind = sum(limb.depth >= head.depth - _IN_FRONT for limb in ordered)
-    drawn = outlines(ordered, torso) - first if ordered else []
-    for number, (limb, outline) in enumerate(zip(ordered, drawn, strict=True), 1):
-        if has_head and number == behind + 1:
-            head.draw(what, first)
-        ops.draw_polygon(what, outline, _TRUNK if limb.is_trunk else number)
-        table[number] = colours[limb.colour]
-    if has_head and behind == len(ordered):
+    table[1 : len(depths) + 1] = colours[limbs.colours]
+    is_trunk = (limbs.colours == Part.TORSO) & (limbs.joints == 0)
+    labels, polygons = np.where(is_trunk, _TRUNK, np.arange(len(depths)) + 1)[order], outlines[order] - first
+    behind = depths[order] >= head.depth - _IN_FRONT
+    ops.draw_polygons(what, polygons[behind], labels[behind])
+    if has_head:
         head.draw(what, first)
+    ops.draw_polygons(what, polygons[~behind], labels[~behind])
     box = slice(int(first[1]), int(last[1])), slice(int(first[0]), int(last[0]))
     return Figure(box, *_shaded(what, table, softness=max(0.8, 0.02 * torso)))
 
@@ -158,6 +158,8 @@ def draw_others(what: UInt8Array, drawn: Float32Array, colours: UInt8Array, size
     objects = what == Part.OBJECT
     what = np.where(objects | (what == Part.SIGN), Part.NOTHING, what)  # signs are inpainted
     own = np.where((what == Part.OTHER) | (ops.resize_map(drawn, what.shape) < 0.5), what, 0).astype(np.uint8)
+    if np.count_nonzero(own) < _MIN_REGION * own.size and not objects.any():
+        return None
     # A torso or a leg alone is usually a false detection, unless the rest is outside the frame.
     numbers = ops.pieces(own > 0)[1]
     distinctive = np.isin(own, _DISTINCTIVE if drawn.any() else (*_DISTINCTIVE, Part.HAND))
@@ -168,12 +170,16 @@ def draw_others(what: UInt8Array, drawn: Float32Array, colours: UInt8Array, size
     own[objects] = Part.OBJECT
     if (own > 0).mean() < _MIN_TOTAL and not objects.any():
         return None
-    parts = np.stack([own == part for part in range(1, len(Part))], -1).astype(np.float32)
-    smooth = ops.resize_map(ops.smooth(parts, 1.0), size)
-    shown = np.where(smooth.sum(-1) >= 0.5, smooth.argmax(-1) + 1, 0).astype(np.uint8)
+    present = np.flatnonzero(np.bincount(own.ravel())[1:]) + 1
+    parts = {part: ops.resize_map(ops.smooth((own == part).astype(np.float32), 1.0), size) for part in present.tolist()}
+    inside = reduce(np.add, parts.values()) >= 0.5
+    if not inside.any():
+        return None
+    box = ops.box_of(inside, _ROOM)
+    shown = ops.strongest({part: values[box] for part, values in parts.items()}) * inside[box]
     table = np.zeros((256, 3), np.uint8)
     table[: len(colours)] = colours
-    return Figure((slice(0, size[0]), slice(0, size[1])), *_shaded(shown, table, softness=1.5))
+    return Figure(box, *_shaded(shown, table, softness=1.5))
 
 
 def _shaded(what: UInt8Array, table: UInt8Array, *, softness: float) -> tuple[UInt8Array, Float32Array]:
@@ -187,7 +193,7 @@ def _shaded(what: UInt8Array, table: UInt8Array, *, softness: float) -> tuple[UI
         table: Colours of the labels, (256, 3).
         softness: Smoothing of the relief, in pixels.
     """
-    bodies = np.where(what == _FACE, _HAIR, what)
+    bodies = np.minimum(what, _FACE)  # hair and face are one body
     inner = what > 0
     across, down = bodies[:, 1:] == bodies[:, :-1], bodies[1:] == bodies[:-1]
     inner[:, 1:] &= across
@@ -201,6 +207,6 @@ def _shaded(what: UInt8Array, table: UInt8Array, *, softness: float) -> tuple[UI
     weight = (what > 0).astype(np.float32)
     bright = (1 + _SHADE * (light - _LEVEL)) * weight
     coverage = ops.smooth(weight, _SOFT)
-    shades = ops.recoloured(np.repeat(what[..., None], 3, -1), table) * bright[..., None]
-    colours = ops.as_uint8(ops.smooth(shades.astype(np.float32), _SOFT) / coverage.clip(0.02)[..., None])
+    shades = ops.smooth(ops.scale_image(ops.paint(what, table), bright), _SOFT)
+    colours = ops.scale_image(shades, 1 / coverage.clip(0.02))
     return colours, (1.6 * (coverage - 0.5) + 0.5).clip(0, 1)

@@ -25,6 +25,7 @@ _MIN_LIGHT = 0.35  # their minimum brightness, relative to that
 _ADAPTATION = 0.1  # fraction of a change of brightness that is applied per frame
 _LIMB_MARGIN = 0.2  # distance from limbs, relative to a torso, that is never background
 _COARSE = 4  # pixels per cell of the grid for the motion of the camera and the surroundings of figures
+_SPARSE = np.s_[::8, ::8]  # pixels at which the brightness of a scene is measured
 _FIGURE_MARGIN = 0.8  # distance from limbs, relative to a torso, in which hidden pixels belong to a figure
 
 
@@ -94,7 +95,7 @@ class _Scene:
         new = self._renewals.at(pts)
         self._generator, cut = new or self._generator, flow is None or new is not None
         opacity = ops.to_host(opacity)
-        hidden = ops.dilate(ops.resize_map(opacity, self._canvas), 1) > 0
+        hidden = ops.dilate_mask(ops.resize_map(opacity, self._canvas) > 0, 1)
         # People whom the opacity misses must not become part of the background.
         covered = hidden | occupied(people, self._canvas, cell=self._factor, margin=_LIMB_MARGIN)
         if not covered.any():
@@ -105,11 +106,10 @@ class _Scene:
         self._empty = None
         image = ops.to_host(ops.resize_image(frame, self._canvas))
         signs = None
-        if what is not None:
+        if what is not None and what.max() >= Part.SIGN:
             objects = np.isin(what, (Part.SIGN, Part.OBJECT)).astype(np.float32)
             signs = hidden & (ops.resize_map(objects, self._canvas) > 0)
         camera = None if flow is None else camera_motion(ops.resize_flow(ops.to_host(flow), self._cells), opacity)
-        camera = None if camera is None else ops.resize_flow(camera, self._canvas)
         picture = self._background.advance(image, covered, camera, cut=cut, signs=signs)
         if not hidden.any():
             return frame
@@ -118,11 +118,11 @@ class _Scene:
         around = occupied(people, self._cells, cell=_COARSE * self._factor, margin=_FIGURE_MARGIN).astype(np.float32)
         rest = draw_others(things_in(opacity) if what is None else what, around, self._wardrobe[0], self._canvas)
         # Figures are as bright as the visible part of the frame.
-        if len(visible := image[::_COARSE, ::_COARSE][~hidden[::_COARSE, ::_COARSE]]):
+        if len(visible := image[_SPARSE][~hidden[_SPARSE]]):
             light = float(np.clip(visible.mean() / _BRIGHT, _MIN_LIGHT, 1))
             self._light = light if cut else self._light + _ADAPTATION * (light - self._light)
         for drawn in [rest, *figures] if rest else figures:
-            lit = ops.as_uint8(drawn.colours * np.float32(self._light))
+            lit = ops.scale_image(drawn.colours, np.full(3, self._light, np.float32))
             picture[drawn.box] = ops.blend(picture[drawn.box], lit, drawn.opacity)
         rows, columns = ops.box_of(hidden)
         small = picture[rows, columns]
@@ -136,7 +136,7 @@ class _Scene:
         """Draw the hidden people, the farthest first."""
 
         def is_hidden(point: Float32Array) -> bool:
-            column, row = (int(value) for value in np.rint(point))
+            column, row = map(round, point.tolist())
             inside = 0 <= row < hidden.shape[0] and 0 <= column < hidden.shape[1]
             return not inside or bool(hidden[row, column])
 

@@ -35,7 +35,7 @@ def _small_grey(frame: UInt8Array, short_side: int) -> UInt8Array:
     """The luma (h, w) of a frame, downsampled to about this short side by an integer factor; on the CPU."""
     height, width = frame.shape[:2]
     factor = max(1, round(min(height, width) / short_side))
-    return ops.to_host(ops.grey(ops.resize_image(frame, (max(1, height // factor), max(1, width // factor)))))
+    return ops.to_host(ops.resize_grey(frame, (max(1, height // factor), max(1, width // factor))))
 
 
 @dataclass(kw_only=True, eq=False)
@@ -105,8 +105,8 @@ def _certainty(picture: UInt8Array) -> Float32Array:
     height, width = picture.shape
     x, y = (cv2.Sobel(picture, cv2.CV_32F, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
     half = (-(-width // 2), -(-height // 2))
-    products = cv2.resize(cv2.merge([x * x, x * y, y * y]), half, interpolation=cv2.INTER_AREA)
-    xx, xy, yy = np.moveaxis(ops.smooth(cast(Float32Array, products), 1.0), -1, 0)
+    products = (cv2.resize(each, half, interpolation=cv2.INTER_AREA) for each in (x * x, x * y, y * y))
+    xx, xy, yy = (ops.smooth(cast(Float32Array, each), 1.0) for each in products)
     lesser = np.maximum((xx + yy) / 2 - np.sqrt(((xx - yy) / 2) ** 2 + xy**2), 0)
     return cast(Float32Array, lesser / (lesser + np.float32(_TEXTURE)))
 
@@ -117,14 +117,16 @@ def _filled_in(flow: Float32Array, certainty: Float32Array, sigma: float) -> Flo
     sigma: in pixels of the flow.
     """
     height, width = certainty.shape
-    weight = certainty[..., None] + np.float32(1e-4)
-    weighted = np.concatenate([flow * weight, weight], -1)
-    # A coarse grid is sufficient for a wide average.
-    step = max(1, int(sigma / 2))
-    small = cv2.resize(weighted, (-(-width // step), -(-height // step)), interpolation=cv2.INTER_AREA)
-    around = ops.resize_map(ops.smooth(cast(Float32Array, small), sigma / step), (height, width))
-    near = around[..., :2] / around[..., 2:]
-    return cast(Float32Array, (weight * flow + np.float32(_SMOOTHNESS) * near) / (weight + np.float32(_SMOOTHNESS)))
+    step = max(1, int(sigma / 2))  # a coarse grid is sufficient for a wide average
+
+    def around(values: Any) -> Float32Array:
+        small = cv2.resize(values, (-(-width // step), -(-height // step)), interpolation=cv2.INTER_AREA)
+        return ops.resize_map(ops.smooth(cast(Float32Array, small), sigma / step), (height, width))
+
+    weight = certainty + np.float32(1e-4)
+    share, total = np.float32(_SMOOTHNESS) / around(weight), weight + np.float32(_SMOOTHNESS)
+    weighted = (flow[..., axis] * weight for axis in (0, 1))
+    return cast(Float32Array, cv2.merge([(each + share * around(each)) / total for each in weighted]))
 
 
 @dataclass(kw_only=True, eq=False)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import Any, Protocol, cast
+from typing import Any, Protocol
 
 import numpy as np
 
@@ -50,7 +50,7 @@ class FlowEstimator(Protocol):
 
 def _signature(frame: UInt8Array) -> Float32Array:
     """A small, smoothed luma image to compare whole frames, (36, 48) float32."""
-    return ops.smooth(ops.as_float32(ops.grey(ops.resize_image(frame, _SIGNATURE_SIZE))), 1.0)
+    return ops.smooth(ops.as_float32(ops.resize_grey(frame, _SIGNATURE_SIZE)), 1.0)
 
 
 def _is_cut(before: Float32Array, now: Float32Array) -> bool:
@@ -119,22 +119,19 @@ def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | No
     chosen = ground[sampled]
     if chosen.sum() < _MIN_SAMPLES:
         return None
-    middle = np.array([(width - 1) / 2, (height - 1) / 2], np.float32)
-    grid = cast(Float32Array, (ops.pixel_grid(height, width) - middle) / np.float32(max(height, width)))
-    basis, observed = _similarity_basis(grid[sampled][chosen]), ops.to_host(flow)[sampled][chosen]
-    fit = np.array([*ops.medians(observed.T)[:, 0], 0, 0], np.float32)
+    # With points as complex numbers, the motion is shift + factor * point: the factor rotates and zooms.
+    grid = ops.pixel_grid(height, width).view(np.complex64)[..., 0]
+    vectors = np.ascontiguousarray(ops.to_host(flow)[sampled][chosen], np.float32)
+    points, observed = grid[sampled][chosen], vectors.view(np.complex64)[:, 0]
+    shift, factor = complex(*ops.medians(vectors.T)[:, 0]), 0j
     for _ in range(4):
-        error = ((basis @ fit - observed) ** 2).sum(-1)
-        weight = np.sqrt(1 / (1 + error / max(0.0025, 2.25 * float(ops.medians(error[None])[0, 0]))))[:, None]
-        fit = np.linalg.lstsq((basis * weight[..., None]).reshape(-1, 4), (observed * weight).ravel(), rcond=None)[0]
-    # Motion is largest at the corners.
-    if np.abs(_similarity_basis(grid[:: height - 1, :: width - 1]) @ fit).max() < _AT_REST:
+        error = np.abs(shift + factor * points - observed) ** 2
+        weight = 1 / (1 + error / max(0.0025, 2.25 * float(ops.medians(error[None])[0, 0])))
+        weight /= weight.sum()
+        centred = points - (weight * points).sum()
+        factor = complex((weight * centred.conj() * observed).sum() / (weight * np.abs(centred) ** 2).sum())
+        shift = complex((weight * (observed - factor * points)).sum())
+    motion = np.asarray(shift + factor * grid, np.complex64)
+    if np.abs(fitted := motion[..., None].view(np.float32)).max() < _AT_REST:
         return None
-    return ops.to_device(np.asarray(_similarity_basis(grid) @ fit, np.float32), ops.device_of(flow))
-
-
-def _similarity_basis(places: Float32Array) -> Float32Array:
-    """The motion of points (..., 2) under a unit shift in x, in y, a unit zoom and a unit rotation: (..., 2, 4)."""
-    x, y = places[..., 0], places[..., 1]
-    one, none = np.ones_like(x), np.zeros_like(x)
-    return np.stack([np.stack([one, none, x, -y], -1), np.stack([none, one, y, x], -1)], -2)
+    return ops.to_device(fitted, ops.device_of(flow))

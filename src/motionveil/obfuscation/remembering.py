@@ -8,7 +8,7 @@ from typing import Any, Self, TypeVar
 
 from .. import ops
 from .._core.types import Float32Array, UInt8Array
-from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, OrientationAware
+from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
 from ..flow import FlowEstimator
 from .networks import Frames, Networks
 from .presets import Preset
@@ -84,6 +84,12 @@ class CachedExtractor(_CachedNetwork):
     def __call__(self, frames: UInt8Array) -> DescriptorGrid:
         grid: DescriptorGrid = self._cached(lambda: self._network(frames), _content(frames))
         return grid
+
+    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+        """See `Focusing`."""
+        if not isinstance(self._network, Focusing):
+            return self(frames)
+        return self._cached(lambda: self._network.within(frames, focus), _content(frames), focus.tobytes())
 
     def _in_detail(self, height: int, width: int) -> FeatureExtractor | None:
         found = self._network.in_detail(height, width) if isinstance(self._network, Detailed) else None

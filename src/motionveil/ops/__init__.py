@@ -10,7 +10,7 @@ grid: point p of the source lies at p + flow[p] in the target.
 """
 
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import lru_cache, reduce, wraps
 from itertools import pairwise
@@ -98,8 +98,9 @@ def pixel_grid(height: int, width: int, *, device: Device = None) -> Float32Arra
     """(height, width, 2) float32: the coordinates (x, y) of each pixel."""
     if device is not None:
         return cast(Float32Array, _cuda().pixel_grid(height, width, device))
-    x, y = np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)
-    return np.stack(np.meshgrid(x, y, copy=False), -1)
+    grid = np.empty((height, width, 2), np.float32)
+    grid[..., 0], grid[..., 1] = np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)[:, None]
+    return grid
 
 
 _lock = threading.Lock()
@@ -180,6 +181,11 @@ def resize_image(image: UInt8Array, size: Size) -> UInt8Array:
     return cast(UInt8Array, cv2.resize(image, (width, height), interpolation=cv2.INTER_LINEAR))
 
 
+def resize_grey(frame: UInt8Array, size: Size) -> UInt8Array:
+    """Resize (H, W, 3) RGB to luma (height, width). Planar frames need no conversion for that."""
+    return planar.resize_grey(frame, size) if isinstance(frame, Planar) else grey(resize_image(frame, size))
+
+
 @lru_cache(maxsize=32)
 def lanczos_weights(length: int, target: int) -> Float32Array:
     """(target, length) resampling weights of the Lanczos filter with 3 lobes, widened when shrinking."""
@@ -227,7 +233,7 @@ def resize_flow(flow: Float32Array, size: Size) -> Float32Array:
     height, width = flow.shape[:2]
     if (height, width) == size:
         return flow
-    scale = np.array([size[1] / width, size[0] / height], np.float32)
+    scale = np.full((size[1], 2), (size[1] / width, size[0] / height), np.float32)  # whole rows multiply faster
     method = cv2.INTER_AREA if size[0] < height and size[1] < width else cv2.INTER_LINEAR
     return cast(Float32Array, cv2.resize(flow, size[::-1], interpolation=method) * scale)
 
@@ -235,9 +241,6 @@ def resize_flow(flow: Float32Array, size: Size) -> Float32Array:
 @_on_all_devices
 def sample(image: Float32Array, points: Float32Array, *, border: Border = "replicate") -> Float32Array:
     """Sample (h, w) or (h, w, C) float32 at points (H, W, 2), bilinear; exact at integer points."""
-    if image.ndim == 3 and image.shape[2] > 4:  # OpenCV is many times as fast with up to four channels
-        parts = [sample(image[..., first : first + 4], points, border=border) for first in range(0, image.shape[2], 4)]
-        return np.concatenate([part.reshape(*points.shape[:2], -1) for part in parts], -1)
     return _remapped(image, points, border, cv2.INTER_LINEAR)
 
 
@@ -326,9 +329,42 @@ def draw_stroke(points: Sequence[tuple[float, float]], radius: float, size: Size
     return drawn.astype(np.float32)
 
 
-def draw_polygon(labels: UInt8Array, points: npt.NDArray[Any], label: int) -> None:
-    """Draw a convex polygon with vertices (x, y), (n, 2), into a map of labels (h, w), in place."""
-    cv2.fillConvexPoly(labels, np.rint(points * 2**_FRACTION).astype(np.int32), label, shift=_FRACTION)
+def draw_polygons(labels: UInt8Array, polygons: npt.NDArray[Any], label: npt.ArrayLike) -> None:
+    """Draw convex polygons with vertices (x, y), (k, n, 2), in order into a map of labels (h, w), in place.
+
+    label: one for all polygons, or one for each.
+    """
+    vertices = np.rint(polygons * 2**_FRACTION).astype(np.int32)
+    for points, each in zip(vertices, np.full(len(polygons), label).tolist(), strict=True):
+        cv2.fillConvexPoly(labels, points, each, shift=_FRACTION)
+
+
+def strongest(maps: Mapping[int, Float32Array]) -> UInt8Array:
+    """The label whose map (h, w) has the highest value at each pixel; the greatest label if several have."""
+    highest = greatest(list(maps.values()))
+    return cast(UInt8Array, reduce(np.maximum, ((each == highest) * np.uint8(label) for label, each in maps.items())))
+
+
+def paint(labels: UInt8Array, table: UInt8Array) -> UInt8Array:
+    """Turn a map of labels (h, w) into an image (h, w, 3), given the colour of each label, (256, 3)."""
+    return table.take(labels, axis=0)
+
+
+def scale_image(image: UInt8Array, gain: Float32Array) -> UInt8Array:
+    """Multiply an image (h, w, 3) by a factor per pixel, (h, w), or per channel, (3,); rounded and clipped."""
+    if gain.ndim == 1:
+        return recoloured(image, as_uint8(np.arange(256, dtype=np.float32)[:, None] * gain))
+    return cast(UInt8Array, cv2.multiply(image, cv2.merge([gain] * 3), dtype=cv2.CV_8U))
+
+
+def sample_affine(image: UInt8Array, matrix: Float32Array, size: Size) -> UInt8Array:
+    """Sample an image (H, W, 3) at `matrix @ (x, y, 1)` for each pixel of (height, width); black outside."""
+    return cast(UInt8Array, cv2.warpAffine(image, matrix, size[::-1], flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP))
+
+
+def dilate_mask(mask: Mask, radius: float) -> Mask:
+    """Dilate a binary mask (h, w) by a disc, with a radius of at least 1 pixel."""
+    return cast(Mask, cv2.dilate(mask.view(np.uint8), _disc(radius)).view(bool))
 
 
 def draw_shape(labels: UInt8Array, points: npt.NDArray[Any], label: int) -> None:
@@ -377,12 +413,12 @@ def box_of(mask: Mask, margin: int = 0) -> tuple[slice, slice]:
 
     Empty slices for an empty mask.
     """
-    rows, columns = (np.flatnonzero(mask.any(axis)) for axis in (1, 0))
-    if not len(rows):
+    left, top, width, height = cv2.boundingRect(np.asarray(mask, bool).view(np.uint8))
+    if not width:
         return slice(0, 0), slice(0, 0)
     return (
-        slice(max(0, int(rows[0]) - margin), min(mask.shape[0], int(rows[-1]) + margin + 1)),
-        slice(max(0, int(columns[0]) - margin), min(mask.shape[1], int(columns[-1]) + margin + 1)),
+        slice(max(0, top - margin), min(mask.shape[0], top + height + margin)),
+        slice(max(0, left - margin), min(mask.shape[1], left + width + margin)),
     )
 
 

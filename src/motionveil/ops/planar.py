@@ -51,15 +51,9 @@ class Planar:
         return rgb_of(self.planes, self.weights, full=False)
 
     @cached_property
-    def half(self) -> UInt8Array:
-        """The RGB image at half the size, from which all smaller ones are computed."""
-        luma, *chroma = self.planes
-        merged = cv2.merge([_halved(luma), *(_moved(plane, 1) for plane in chroma)])
-        return cast(UInt8Array, cv2.transform(merged, _to_rgb(self.weights, full=False)))
-
-    def release(self) -> None:
-        """Free cached values. They are computed again if needed."""
-        vars(self).pop("half", None)
+    def half_luma(self) -> UInt8Array:
+        """Luma at half the size, from which all smaller images are computed."""
+        return _halved(self.planes[0])
 
 
 class PlanarFrames:
@@ -101,8 +95,22 @@ stack = PlanarFrames
 
 def resize_image(frame: Planar, size: tuple[int, int]) -> UInt8Array:
     """See `ops.resize_image`; the result is RGB."""
+    if size[0] >= frame.shape[0] or size[1] >= frame.shape[1]:
+        return ops.resize_image(frame.rgb, size)
+    chroma = (ops.resize_image(_moved(plane, 1), size) for plane in frame.planes[1:])
+    merged = cv2.merge([_resize_luma(frame, size), *chroma])
+    return cast(UInt8Array, cv2.transform(merged, _to_rgb(frame.weights, full=False)))
+
+
+def resize_grey(frame: Planar, size: tuple[int, int]) -> UInt8Array:
+    """See `ops.resize_grey`; the result has full range."""
+    luma = _resize_luma(frame, size)
+    return ops.mix(luma, 255 / 219, luma, 0, -16 * 255 / 219)
+
+
+def _resize_luma(frame: Planar, size: tuple[int, int]) -> UInt8Array:
     is_small = 2 * size[0] <= frame.shape[0] and 2 * size[1] <= frame.shape[1]
-    return ops.resize_image(frame.half if is_small else frame.rgb, size)
+    return ops.resize_image(frame.half_luma if is_small else frame.planes[0], size)
 
 
 def blend(frame: Planar, filling: Planar | UInt8Array, opacity: Float32Array) -> Planar:

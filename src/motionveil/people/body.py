@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from functools import cache
+from math import dist
 from typing import NamedTuple
 
 import numpy as np
@@ -21,7 +23,7 @@ _BODY = [0, *TRUNK]  # with the nose
 _AROUND = 0.3  # margin for hair, clothes and shadows around limbs
 _HEAD = 0.17  # half the width of a head
 _SEEN = 0.75  # minimum visibility of the most visible joint of a person who was detected
-_ARC = np.linspace(0, np.pi, 9, dtype=np.float32)  # angles at the ends of limbs
+_ARC = np.linspace(np.pi / 2, -np.pi / 2, 9, dtype=np.float32)  # angles at the ends of limbs
 _STEADY = 0.5  # weight of the previous joints for a person at rest
 _STILL = 0.06  # motion at which that weight has fallen to 1/e of it
 _CELL = 4  # side of the cells in which silhouettes are compared, in pixels
@@ -41,24 +43,31 @@ units of their height.
 """
 
 
-class Limb(NamedTuple):
-    """A limb: a line between two joints (x, y, z), with a radius at each end.
+class Limbs(NamedTuple):
+    """The n limbs of the body model, the head last. Each is a line between two weighted sums of joints."""
 
-    radii: relative to a torso. colour: a `Part` or `SHOE`. depth: relative to a torso; less is nearer.
-    """
+    ends: Float32Array  # (n, 2, 33), the weights of both ends
+    radii: Float32Array  # (n, 2) at these ends, relative to a torso
+    colours: UInt8Array  # (n,), a `Part` or `SHOE`
+    centres: Float32Array  # (n, 33), the weights of the point that determines the depth
+    nearer: Float32Array  # (n,), subtracted from that depth; relative to a torso
+    joints: UInt8Array  # (n,), the joint that must be visible; 0 for the trunk and the head, which always are
 
-    begin: Float32Array
-    end: Float32Array
-    radii: tuple[float, float]
-    colour: int
-    depth: float
-    visible: bool = True
-    is_trunk: bool = False
+    def outlines(self, joints: Float32Array, margin: float = 0.0) -> Float32Array:
+        """Polygons (n, 18, 2) in pixels, given `Person.joints`. margin: added to the radii, relative to a torso."""
+        ends = (self.ends @ joints[:JOINTS, :2]) @ np.array([1, 1j])
+        arc = np.exp(1j * (np.angle(ends[:, 1:] - ends[:, :1]) + _ARC))
+        radii = torso_of(joints) * (self.radii + margin) * (-1, 1)
+        points = ends[..., None] + radii[..., None] * arc[:, None]
+        return np.asarray(points, np.complex64).view(np.float32).reshape(len(ends), -1, 2)
 
-    @property
-    def middle(self) -> Float32Array:
-        """(x, y)."""
-        return np.asarray((self.begin + self.end)[:2] / 2, np.float32)
+    def depths(self, joints: Float32Array) -> Float32Array:
+        """The depth of each limb, (n,), relative to a torso; less is nearer."""
+        return self.centres @ joints[:JOINTS, 2] / torso_of(joints) - self.nearer
+
+    def visible(self, joints: Float32Array) -> Mask:
+        """Whether each limb is visible, (n,)."""
+        return np.asarray((self.joints == 0) | (joints[self.joints, 3] > 0.5))
 
 
 def torso_of(joints: Float32Array) -> float:
@@ -67,25 +76,25 @@ def torso_of(joints: Float32Array) -> float:
     Foreshortening only makes limbs shorter. The estimate is therefore the maximum over several limbs, each scaled by
     its usual proportion to the torso.
     """
-    places, visible = joints[:, :2], joints[:, 3] > 0.5
+    places, visibility = joints[:, :2].tolist(), joints[:, 3].tolist()
 
     def length(*pairs: tuple[int, int]) -> float:
-        return float(np.mean([np.linalg.norm(places[a] - places[b]) for a, b in pairs]))
+        return sum(dist(places[a], places[b]) for a, b in pairs) / len(pairs)
 
-    trunk = float(np.linalg.norm(places[11] + places[12] - places[23] - places[24])) / 2
+    trunk = dist(joints[11, :2] + joints[12, :2], joints[23, :2] + joints[24, :2]) / 2
     estimates = [1.0, 1.07 * trunk, 1.25 * length((11, 12))]
-    if visible[25:27].all():
+    if min(visibility[25:27]) > 0.5:
         estimates.append(length((23, 25), (24, 26)))
-    if visible[27:29].all():
+    if min(visibility[27:29]) > 0.5:
         estimates.append(1.05 * length((25, 27), (26, 28)))
     return max(estimates)
 
 
-def limbs_of(joints: Float32Array, torso: float) -> Iterator[Limb]:
-    """Yield all limbs but the head. torso: length in pixels."""
-    sides = joints[[LEFT, RIGHT], :3].transpose(1, 0, 2)
-    shoulder, elbow, wrist, little, index, hip, knee, ankle, heel, toe = sides
-    seen = joints[[LEFT, RIGHT], 3] > 0.5
+@cache
+def body_model() -> Limbs:
+    """The limbs that everybody is drawn with."""
+    weights = np.eye(JOINTS, dtype=np.float32)
+    shoulder, elbow, wrist, little, index, hip, knee, ankle, heel, toe = weights[[LEFT, RIGHT], :].swapaxes(0, 1)
     neck, pelvis = shoulder.mean(0), hip.mean(0)
     down = pelvis - neck
     begin = shoulder + 0.05 * down + 0.12 * (neck - shoulder)
@@ -101,28 +110,23 @@ def limbs_of(joints: Float32Array, torso: float) -> Iterator[Limb]:
         (knee, ankle, (0.092, 0.06), Part.LEG, 0.005, 7),
         (heel, toe, (0.055, 0.045), SHOE, 0.01, 9),
     )
-    for first, second, radii, colour, nearer, joint in pairs:
-        for a, b, is_seen in zip(first, second, seen[:, joint], strict=True):
-            yield Limb(a, b, radii, colour, float(a[2] + b[2]) / 2 / torso - nearer, bool(is_seen))
-    depth = float(neck[2] + pelvis[2]) / 2 / torso
+    limbs = [
+        ((a, b), radii, colour, (a + b) / 2, nearer, side[joint])
+        for first, second, radii, colour, nearer, joint in pairs
+        for a, b, side in zip(first, second, (LEFT, RIGHT), strict=True)
+    ]
+    centre, ears = (neck + pelvis) / 2, weights[list(EARS)].mean(0)
     for share in (0.0, 0.25, 0.5, 0.75, 1.0):
         top, bottom = (share * each[0] + (1 - share) * each[1] for each in (chest, waist))
         # In front of the trousers, as shirts hang over them.
-        yield Limb(top, bottom, (0.13, 0.15), Part.TORSO, depth - 0.15, is_trunk=True)
-    left, right = pelvis + 0.7 * (hip - pelvis)
-    yield Limb(left, right, (0.15, 0.15), Part.LEG, depth - 0.01)
-    yield Limb(neck, joints[list(EARS), :3].mean(0), (0.075, 0.07), Part.FACE, depth - 0.02)
-
-
-def outlines(limbs: list[Limb], torso: float, margin: float = 0.0) -> Float32Array:
-    """The outlines of n limbs, polygons (n, 18, 2) in pixels. margin: added to the radii, relative to the torso."""
-    begin, end = np.array([limb.begin[:2] for limb in limbs]), np.array([limb.end[:2] for limb in limbs])
-    radii = torso * (np.array([limb.radii for limb in limbs], np.float32) + np.float32(margin))
-    along = end - begin
-    along /= np.linalg.norm(along, axis=1, keepdims=True).clip(1e-3)
-    across = np.stack([-along[:, 1], along[:, 0]], 1)
-    arc = np.cos(_ARC)[None, :, None] * across[:, None] + np.sin(_ARC)[None, :, None] * along[:, None]
-    return np.concatenate([begin[:, None] - radii[:, :1, None] * arc, end[:, None] + radii[:, 1:, None] * arc], 1)
+        limbs.append(((top, bottom), (0.13, 0.15), Part.TORSO, centre, 0.15, 0))
+    limbs += [
+        (pelvis + 0.7 * (hip - pelvis), (0.15, 0.15), Part.LEG, centre, 0.01, 0),
+        ((neck, ears), (0.075, 0.07), Part.FACE, centre, 0.02, 0),
+        ((ears, ears + (ears - neck) / 4), (_HEAD, _HEAD), Part.HAIR, ears, 0.0, 0),
+    ]
+    types = (np.float32, np.float32, np.uint8) * 2
+    return Limbs._make(map(np.array, zip(*limbs, strict=True), types))
 
 
 def is_certain(joints: Float32Array) -> bool:
@@ -152,17 +156,12 @@ def occupied(
         margin: Margin around limbs, relative to a torso.
         visible: Leave out occluded limbs.
     """
-    mask = np.zeros(size, np.uint8)
+    mask, limbs = np.zeros(size, np.uint8), body_model()
     for person in people:
         for joints in (person.joints, person.stand_in):
-            if joints is None:
-                continue
-            torso = torso_of(joints)
-            limbs = [limb for limb in limbs_of(joints, torso) if limb.visible or not visible]
-            neck, ears = limbs[-1].begin, limbs[-1].end
-            limbs.append(Limb(ears, np.asarray(ears + (ears - neck) / 4, np.float32), (_HEAD, _HEAD), Part.HAIR, 0.0))
-            for outline in outlines(limbs, torso, margin):
-                ops.draw_polygon(mask, outline / cell, 1)
+            if joints is not None:
+                polygons = limbs.outlines(joints, margin) / cell
+                ops.draw_polygons(mask, polygons[limbs.visible(joints)] if visible else polygons, 1)
         for outline in person.outlines:
             ops.draw_shape(mask, outline / cell, 1)
     return mask > 0

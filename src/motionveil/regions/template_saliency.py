@@ -15,8 +15,9 @@ from .. import ops
 from .._core.errors import OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, Float32Array, Part, Person, Point, UInt8Array
-from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, OrientationAware
-from ..detection.frames import Between, Frame, groups_of, per_clip, positions, propagated, small_grey
+from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
+from ..detection.focus import mask_of, pooled
+from ..detection.frames import Between, Frame, Positions, groups_of, per_clip, positions, propagated, small_grey
 from ..detection.saliency import PARTS, Cells, Combine, clamped_cosines, combine, matched, refine, to_frame
 from ..detection.templates import GROUPS, Template, check_fingerprints
 from ..flow import DISFlow, FlowEstimator
@@ -42,6 +43,9 @@ _ROOM = 0.25  # maximum motion between two detections, relative to the longer si
 _HINT = 0.12  # minimum score of a box that confirms a piece, times the fraction of the piece inside the box
 _BODY, _SHOWN = (Part.TORSO, Part.LEG), 0.65  # parts that confirm a piece if it has both, and their minimum saliency
 _SMALL, _HARDLY = 0.01, 0.15  # pieces below this area, relative to the frame, or certain fraction need confirmation
+
+# Regions of interest.
+_FAINT, _POSSIBLE = 0.15, 0.1  # minimum saliency, and minimum score of a box, of a place where somebody may be
 
 # Orientation of frames that were recorded sideways or upside down.
 _RATIO = 2.0  # by which the fraction of the frame that shows people must exceed that in any other orientation
@@ -69,7 +73,9 @@ class Coverage:
         keyframe_seconds: Maximum time between keyframes, in seconds; whichever comes first counts.
         between: How masks carried from the previous and the next keyframe are joined, see `frames.Between`.
         fine_seconds: Seconds between keyframes that are also processed at full resolution, in addition to scene cuts.
-        surprise: Insert a keyframe where this fraction of a frame is new (see `frames.new_fraction`); None disables it.
+        sweep_seconds: Seconds between keyframes that are processed at full resolution everywhere. In between, only
+            places where people may be are, see `KeyframeDetector`. 0 always processes whole frames.
+        surprise: Insert a keyframe where this fraction of a frame is new (see `frames.new_pixels`); None disables it.
         recheck: Insert a keyframe where flow from the last one is invalid in more than this fraction of the frame (see
             `frames.InvalidFlow`); None disables it.
         match_first: See `saliency.matched`.
@@ -95,6 +101,7 @@ class Coverage:
     recheck: float | None = None
     match_first: bool = False
     boards: bool = False
+    sweep_seconds: float = 0.0
 
     def __post_init__(self) -> None:
         low, high = self.thresholds
@@ -200,10 +207,7 @@ class TemplateSaliency:
             clips, self.section, seconds=coverage.keyframe_seconds, every=coverage.keyframe_every,
             surprise=coverage.surprise, recheck=coverage.recheck, checker=self.checker,
         ):  # fmt: skip
-            key = detector(group[-1], cut=any(frame.begins for frame in group))
-            for frame in group:  # frees memory while they wait for up to half a second
-                if isinstance(frame.image, ops.Planar):
-                    frame.image.release()
+            key = detector(group)
             shape = (key.opacity.shape[0], key.opacity.shape[1])
             flows = [None if frame.flow is None else ops.resize_flow(frame.flow, shape) for frame in group]
             places = positions(shape, flows, device=ops.device_of(group[-1].image))
@@ -211,8 +215,7 @@ class TemplateSaliency:
             opacities = propagated(places, last.opacity, key.opacity, coverage.between)
             whats: list[UInt8Array | None] = [None for _ in group]
             if not (coverage.is_plain or coverage.boards):
-                parts = propagated(places, last.parts, key.parts, "mixed")
-                whats = [clearest(ops.to_host(each)) for each in parts]
+                whats = [*_propagated_parts(places, last.parts, key.parts, ops.greatest(opacities))]
             new = [
                 PendingFrame(opacity, flow, frame.pts, key.cells, (frame.image.shape[0], frame.image.shape[1]), what)
                 for frame, flow, opacity, what in zip(group, flows, opacities, whats, strict=True)
@@ -238,7 +241,11 @@ class TemplateSaliency:
 
 
 class KeyframeDetector:
-    """Runs detection on the keyframes of one video, on some also at full resolution, see `Coverage.fine_seconds`."""
+    """Runs detection on the keyframes of one video, on some also at full resolution, see `Coverage.fine_seconds`.
+
+    With `Coverage.sweep_seconds`, the other keyframes are processed only where people may be: where they were, where
+    the detector of people or a coarse pass sees any, and where something new has appeared.
+    """
 
     def __init__(self, region: TemplateSaliency) -> None:
         self._extractor, self._templates, self._coverage = region.extractor, region.templates, region.coverage
@@ -251,18 +258,24 @@ class KeyframeDetector:
         self._last: Detections | None = None
         self._image: Float32Array | None = None
         self._fine_at: Fraction | None = None  # time of the last keyframe at full resolution
-        self._was_fine = False
+        self._swept_at: Fraction | None = None  # and of the last one that was processed like that everywhere
+        self._is_complete = False  # whether the last detections are those of such a keyframe
+        self._small: list[ops.Mask] = []  # the detections of small people at full resolution
 
-    def __call__(self, frame: Frame, *, cut: bool) -> Detections:
-        """Return the detections in a frame; the last ones if it has not changed since.
-
-        cut: whether a scene or section began since the last keyframe.
-        """
+    def __call__(self, group: Sequence[Frame]) -> Detections:
+        """Return the detections in the last frame of a group; the previous ones if it has not changed since."""
+        frame, cut = group[-1], any(frame.begins for frame in group)
+        self._swept_at = None if cut else self._swept_at
         fine = cut or self._fine_at is None or frame.pts - self._fine_at >= self._coverage.fine_seconds
-        if not self._has_changed(frame.image, cut=cut) and self._last is not None and (self._was_fine or not fine):
-            return self._last
+        if not self._has_changed(frame.image, cut=cut) and self._last is not None:
+            if self._is_complete or not fine:
+                return self._last
+            self._swept_at = None  # this result may be reused for long
         self._quarters = self._orientation(frame.image, frame.pts, cut=cut)
-        self._last, self._was_fine = self._detect(frame, fine=fine), fine
+        is_due = self._swept_at is None or frame.pts - self._swept_at >= self._coverage.sweep_seconds
+        self._is_complete = fine and is_due
+        self._last = self._detect(group, fine=fine)
+        self._swept_at = frame.pts if self._is_complete else self._swept_at
         self._fine_at = frame.pts if fine else self._fine_at
         return self._last
 
@@ -276,17 +289,39 @@ class KeyframeDetector:
         self._image = now
         return True
 
-    def _detect(self, frame: Frame, *, fine: bool) -> Detections:
-        image, coverage = frame.image, self._coverage
-        size, usual = (image.shape[0], image.shape[1]), None
-        saliency, parts, cells = self._run(self._extractor, image)
+    def _focus(self, group: Sequence[Frame], known: Sequence[ops.Mask], tallest: float = inf) -> ops.Mask | None:
+        """Where people may be in the last frame of a group, (h, w); None for everywhere.
+
+        known: masks of places to include. tallest: maximum height of boxes, relative to the frame.
+        """
+        frame, is_enabled = group[-1], self._coverage.sweep_seconds and self._shows_people
+        if not is_enabled or self._is_complete or self._quarters or frame.hints is None:
+            return None
+        size, shape = (frame.image.shape[0], frame.image.shape[1]), known[0].shape
+        boxes = [*frame.hints[frame.hints[:, 4] >= _POSSIBLE], *(box_of(person.joints) for person in frame.people)]
+        focus = mask_of((box for box in boxes if box[3] - box[1] < tallest * size[0]), size, shape)
+        for mask in known:
+            focus |= pooled(mask, shape)
+        return focus
+
+    def _detect(self, group: Sequence[Frame], *, fine: bool) -> Detections:
+        frame, coverage = group[-1], self._coverage
+        image, usual, focus = frame.image, None, None
+        size = (image.shape[0], image.shape[1])
+        if self._last is not None and not fine and coverage.sweep_seconds:
+            new = (each.new for each in group if each.new is not None)
+            focus = self._focus(group, [ops.to_host(self._last.saliency) > coverage.thresholds[0], *new])
+        saliency, parts, cells = self._run(self._extractor, image, focus)
         detailed = self._extractor.in_detail(*size) if fine and isinstance(self._extractor, Detailed) else None
         if detailed is not None:
             usual = ops.greatest([saliency, _heads_in(parts) * coverage.head_gain])
+            focus = self._focus(group, [_distant(ops.to_host(usual) > _FAINT), *self._small], _FAR)
+            details = self._run(detailed, image, focus)[:2]
+            self._small = [_distant(ops.to_host(details[0]) > coverage.thresholds[1])]
             # A detection in one of the passes suffices, however small it is on the coarser grid.
             saliency, parts = (
                 ops.greatest([coarse, _coarser(fine_map, (coarse.shape[0], coarse.shape[1]))])
-                for coarse, fine_map in zip((saliency, parts), self._run(detailed, image)[:2], strict=True)
+                for coarse, fine_map in zip((saliency, parts), details, strict=True)
             )
         # The detector of people requires upright frames.
         if frame.hints is not None and coverage.sure and self._shows_people and not self._quarters:
@@ -303,9 +338,12 @@ class KeyframeDetector:
         resized = ops.to_host(ops.resize_map(usual, (found.opacity.shape[0], found.opacity.shape[1])))
         return found._replace(usual=(resized >= coverage.thresholds[1]).astype(np.int32))
 
-    def _run(self, extractor: FeatureExtractor, image: UInt8Array) -> tuple[Float32Array, Float32Array, Cells]:
+    def _run(self, extractor: FeatureExtractor, image: UInt8Array, focus: ops.Mask | None) -> tuple[Float32Array, Float32Array, Cells]:
         """Compute the saliency (h, w) of all templates, that of each part (h, w, 7), and the position of the cells."""
-        grid = described(extractor, image[None], self._quarters)
+        if focus is not None and isinstance(extractor, Focusing):
+            grid = extractor.within(image[None], focus)
+        else:
+            grid = described(extractor, image[None], self._quarters)
         if self._is_first and self._coverage.match_first:
             self._templates = tuple(matched(self._templates, grid))
         self._is_first = False
@@ -318,11 +356,33 @@ class KeyframeDetector:
         return saliency, parts, Cells(grid.stride, grid.offset)
 
 
-def clearest(parts: Float32Array) -> UInt8Array:
-    """The `Part` with the highest saliency in each cell, (h, w) uint8, given that of each part, (h, w, 7)."""
-    what = np.asarray(parts.argmax(-1) + 1, np.uint8)
-    what[parts.sum(-1) + _heads_in(parts) < _KNOWN] = Part.NOTHING
-    return what
+def _propagated_parts(
+    places: Positions, last: Float32Array, key: Float32Array, opacity: Float32Array
+) -> Iterator[UInt8Array]:
+    """Yield the `Part` with the highest saliency in each cell, (h, w) uint8, for each frame of a group.
+
+    last, key: saliency of each part in both keyframes, (h, w, 7). opacity: (h, w), the maximum over the group.
+    """
+    box = ops.box_of(ops.to_host(opacity) > 0)
+    whats = np.zeros((len(places), *opacity.shape), np.uint8)
+    if box[0].stop:
+        inside = [tuple(None if each is None else ops.to_host(each)[box] for each in pair) for pair in places]
+        before, after = (np.moveaxis(ops.to_host(each), -1, 0).copy() for each in (last, key))
+        parts = {
+            part: np.stack([*propagated(inside, first, second, "mixed")[:-1], second[box]])
+            for part, (first, second) in enumerate(zip(before, after, strict=True), 1)
+        }
+        is_known = sum(parts.values()) + np.maximum(parts[Part.HAIR], parts[Part.FACE]) >= _KNOWN
+        whats[:, *box] = ops.strongest(parts) * is_known
+    yield from whats
+
+
+def _distant(mask: ops.Mask) -> ops.Mask:
+    """The pieces of a mask (h, w) that are no taller than people who are far away."""
+    count, numbers = ops.pieces(mask)
+    in_row = np.zeros((len(mask), count + 1), bool)
+    in_row[np.arange(len(mask))[:, None], numbers] = True
+    return np.asarray(mask & (in_row.sum(0) < _FAR * len(mask))[numbers])
 
 
 def _heads_in(parts: Float32Array) -> Float32Array:

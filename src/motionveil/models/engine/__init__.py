@@ -59,6 +59,7 @@ class FileSource:
     path: Path
     data: bytes
     outputs: tuple[str, ...] = ()  # names of values to return instead of the network's own outputs
+    dynamic: bool = False  # compile it once for all input sizes, which runs a little slower
 
     @property
     def name(self) -> str:
@@ -69,12 +70,12 @@ class FileSource:
         return hashlib.sha256(self.data).hexdigest()
 
     @classmethod
-    def read(cls, path: Path, outputs: tuple[str, ...] = ()) -> Self:
+    def read(cls, path: Path, outputs: tuple[str, ...] = (), *, dynamic: bool = False) -> Self:
         """Read a file. Raises WeightsError if that fails."""
         if path.exists() and not path.is_file():
             raise WeightsError(f"{path} is not a file; give a network in ONNX format")
         try:
-            return cls(path, path.read_bytes(), outputs)
+            return cls(path, path.read_bytes(), outputs, dynamic)
         except OSError as error:
             raise WeightsError(f"{path} cannot be read ({error.strerror}); reinstall motionveil") from error
 

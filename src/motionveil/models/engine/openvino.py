@@ -26,7 +26,7 @@ from ..._core.errors import OptionError, WeightsError
 from ..._core.types import Float32Array
 from . import Examples, FileSource, ModuleSource, cache_folder, require_torch
 
-Inputs = tuple[tuple[tuple[int, ...], str], ...]  # shape, without the first axis, and type of each input
+Inputs = tuple[tuple[tuple[int, ...], str], ...]  # of each input: shape without the first axis (or none), and type
 
 _log = logging.getLogger(__name__)
 _lock = threading.Lock()  # tracing changes process-wide warning filters, so networks are converted one at a time
@@ -59,6 +59,7 @@ class OpenVINONetwork:
     ) -> None:
         openvino = import_openvino()
         self._source, self._core = source, openvino.Core()
+        self._is_dynamic = isinstance(source, FileSource) and source.dynamic
         self._examples = examples if precision == "int8" else None
         if precision == "f16":
             raise OptionError("f16 requires a GPU; on a CPU choose auto, bf16, f32 or int8")
@@ -84,8 +85,9 @@ class OpenVINONetwork:
     def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
         """Run on arrays or tensors (T, ...), one item at a time; returns the same kind, float32."""
         arrays = [np.ascontiguousarray(ops.to_host(array)) for array in inputs]
+        shapes = [() if self._is_dynamic else array.shape[1:] for array in arrays]
         with self._lock:
-            compiled = self._compile(tuple((array.shape[1:], str(array.dtype)) for array in arrays))
+            compiled = self._compile(tuple(zip(shapes, (str(array.dtype) for array in arrays), strict=True)))
         outputs: list[list[Float32Array]] = [[] for _ in compiled.outputs]
         for index in range(len(arrays[0])):
             # Results stay in the memory of their request: at full resolution, copies would take tens of megabytes.
@@ -126,7 +128,8 @@ class OpenVINONetwork:
             model = self._read_file(self._source)
             if _saturates():
                 _limit_weights(model)
-        model.reshape({index: [1, *shape] for index, (shape, _) in enumerate(inputs)})
+        shapes = (shape or list(model.input(index).partial_shape)[1:] for index, (shape, _) in enumerate(inputs))
+        model.reshape({index: [1, *shape] for index, shape in enumerate(shapes)})
         return model
 
     def _read_file(self, source: FileSource) -> Any:
