@@ -17,7 +17,7 @@ from .._core.errors import OptionError, WeightsError
 from .._core.types import Float32Array, Point, UInt8Array
 from ..models.engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from ..models.weights import find_weights, weights_sha256
-from .focus import pooled, windows
+from .focus import index_of, pooled, tiles, windows
 
 ASSETS = Path(__file__).resolve().parents[1] / "assets"
 ENCODER_PATH, SIGNS_PATH = ASSETS / "parts_encoder.onnx", ASSETS / "signs_encoder.onnx"
@@ -214,16 +214,15 @@ class PartsEncoder:
 
     def _run_blocks(self, images: UInt8Array, blocks: ops.Mask) -> tuple[Float32Array, Float32Array]:
         """Like `_run`, on a mask of blocks of 32 pixels. Results are zero far from these."""
-        if blocks.all():
+        parts = [each for window in windows(blocks) for each in tiles(window)]
+        if blocks.all() and len(parts) == 1:
             return self._run(images)
         shape, device = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE), ops.device_of(images)
         descriptors, certainty = ops.zeros((*shape, self.channels), device=device), ops.zeros(shape, device=device)
-        for top, bottom, left, right in windows(blocks):
-            pixels, cells = (
-                np.s_[:, top * side : bottom * side, left * side : right * side]
-                for side in (MULTIPLE, MULTIPLE // _STRIDE)
-            )
-            descriptors[cells], certainty[cells] = self._run(images[pixels])
+        for tile, padded in parts:
+            results = self._run(images[index_of(padded, MULTIPLE)])
+            for whole, result in zip((descriptors, certainty), results, strict=True):
+                whole[index_of(tile, MULTIPLE // _STRIDE)] = result[index_of(tile, MULTIPLE // _STRIDE, padded)]
         return descriptors, certainty
 
     def _run(self, images: UInt8Array) -> tuple[Float32Array, Float32Array]:

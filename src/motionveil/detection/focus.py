@@ -1,6 +1,6 @@
 """Regions of interest: where people may be, so that a network can skip the rest of a frame."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 import numpy as np
 
@@ -8,12 +8,16 @@ from .. import ops
 from .._core.types import Float32Array
 
 _WORTHWHILE = 0.75  # fraction of a frame from which processing all of it is as fast
+_MAX_CELLS = 560  # of a tile; the memory that a network needs grows with its input
+
+Window = tuple[int, int, int, int]  # top, bottom, left and right, in cells
 
 
 def pooled(mask: ops.Mask, shape: tuple[int, int]) -> ops.Mask:
     """Resize a mask (h, w) to another grid, without losing any of its cells."""
     for axis, length in enumerate(shape):
-        mask = np.logical_or.reduceat(mask, np.arange(length) * mask.shape[axis] // length, axis)
+        if length != mask.shape[axis]:
+            mask = np.logical_or.reduceat(mask, np.arange(length) * mask.shape[axis] // length, axis)
     return mask
 
 
@@ -26,8 +30,8 @@ def mask_of(boxes: Iterable[Float32Array], size: tuple[int, int], shape: tuple[i
     return mask
 
 
-def windows(mask: ops.Mask) -> list[tuple[int, int, int, int]]:
-    """Disjoint rectangles (top, bottom, left, right) that contain a mask (h, w), with one cell of context."""
+def windows(mask: ops.Mask) -> list[Window]:
+    """Disjoint rectangles that contain a mask (h, w), with one cell of context."""
     mask = ops.dilate_mask(mask, 1)
     while True:
         count, numbers = ops.pieces(mask)
@@ -39,3 +43,24 @@ def windows(mask: ops.Mask) -> list[tuple[int, int, int, int]]:
     if mask.mean() >= _WORTHWHILE:
         return [(0, mask.shape[0], 0, mask.shape[1])]
     return [(rows.start, rows.stop, columns.start, columns.stop) for rows, columns in boxes]
+
+
+def tiles(window: Window) -> Iterator[tuple[Window, Window]]:
+    """Split a large window. Yields each tile, and the same with one cell of context from its neighbours."""
+    pending = [window]
+    while pending:
+        top, bottom, left, right = tile = pending.pop()
+        row, column = (top + bottom) // 2, (left + right) // 2
+        if (bottom - top) * (right - left) <= _MAX_CELLS:
+            rows = max(top - 1, window[0]), min(bottom + 1, window[1])
+            yield tile, (*rows, max(left - 1, window[2]), min(right + 1, window[3]))
+        elif bottom - top > right - left:
+            pending += [(top, row, left, right), (row, bottom, left, right)]
+        else:
+            pending += [(top, bottom, left, column), (top, bottom, column, right)]
+
+
+def index_of(window: Window, side: int, origin: Window = (0, 0, 0, 0)) -> tuple[slice, slice, slice]:
+    """The index of a window in arrays (T, h, w, ...) that start at `origin`, and have `side` elements per cell."""
+    top, bottom, left, right = (side * (edge - origin[axis]) for edge, axis in zip(window, (0, 0, 2, 2), strict=True))
+    return np.s_[:, top:bottom, left:right]

@@ -144,7 +144,10 @@ def enlarge(around: Planar, small: UInt8Array, factor: int, top: int, left: int)
     size = (small.shape[1] * factor, small.shape[0] * factor)
     channels = cv2.split(cv2.transform(small, _from_rgb(around.weights)))
     for plane, values, step in zip(enlarged.planes, channels, (1, 2, 2), strict=True):
-        large = cv2.resize(values, size, interpolation=cv2.INTER_LINEAR)[top % step :: step, left % step :: step]
+        if factor % step:
+            large = cv2.resize(values, size)[top % step :: step, left % step :: step]
+        else:
+            large = cv2.resize(values, (size[0] // step, size[1] // step))
         place = plane[-(-top // step) :, -(-left // step) :][: large.shape[0], : large.shape[1]]
         place[:] = large[: place.shape[0], : place.shape[1]]
     return enlarged

@@ -309,7 +309,7 @@ class KeyframeDetector:
         image, usual, focus = frame.image, None, None
         size = (image.shape[0], image.shape[1])
         if self._last is not None and not fine and coverage.sweep_seconds:
-            new = (each.new for each in group if each.new is not None)
+            new = (each.new for each in group if each.new is not None and each.new.any())
             focus = self._focus(group, [ops.to_host(self._last.saliency) > coverage.thresholds[0], *new])
         saliency, parts, cells = self._run(self._extractor, image, focus)
         detailed = self._extractor.in_detail(*size) if fine and isinstance(self._extractor, Detailed) else None

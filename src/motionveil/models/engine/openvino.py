@@ -31,6 +31,7 @@ Inputs = tuple[tuple[tuple[int, ...], str], ...]  # of each input: shape without
 _log = logging.getLogger(__name__)
 _lock = threading.Lock()  # tracing changes process-wide warning filters, so networks are converted one at a time
 _MAX_SHAPES = 4  # number of input shapes for which a network stays compiled
+_MAX_KERNELS = 400  # that a dynamic network keeps: those of about eight input shapes, which take 4 MB each
 _COMPILED, _DIGEST = "model.blob", "sha256"  # files of a cache entry
 _MAX_BYTES = 2_000_000_000  # size of the cache
 
@@ -71,6 +72,8 @@ class OpenVINONetwork:
         hints: dict[str, Any] = {"INFERENCE_PRECISION_HINT": floats, "PERFORMANCE_HINT": "LATENCY"}
         if self._examples is not None and _saturates():
             hints["LP_TRANSFORMS_MODE"] = "NO"  # floats instead of integers
+        if self._is_dynamic:
+            hints["CPU_RUNTIME_CACHE_CAPACITY"] = _MAX_KERNELS
         if limits := [limit for limit in (threads, thread_limit()) if limit]:
             hints["INFERENCE_NUM_THREADS"] = min(limits)
         self._lock = threading.Lock()
