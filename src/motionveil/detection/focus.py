@@ -8,6 +8,7 @@ from .. import ops
 from .._core.types import Float32Array
 
 _WORTHWHILE = 0.75  # fraction of a frame from which processing all of it is as fast
+_MIN_SIDE = 7  # of a window, in cells: the size of the crops that the encoder was trained on
 _MAX_CELLS = 560  # of a tile; the memory that a network needs grows with its input
 
 Window = tuple[int, int, int, int]  # top, bottom, left and right, in cells
@@ -35,7 +36,8 @@ def windows(mask: ops.Mask) -> list[Window]:
     mask = ops.dilate_mask(mask, 1)
     while True:
         count, numbers = ops.pieces(mask)
-        boxes = [ops.box_of(numbers == number) for number in range(1, count + 1)]
+        tight = (ops.box_of(numbers == number) for number in range(1, count + 1))
+        boxes = [(_widened(rows, mask.shape[0]), _widened(columns, mask.shape[1])) for rows, columns in tight]
         if all(mask[box].all() for box in boxes):
             break
         for box in boxes:
@@ -43,6 +45,13 @@ def windows(mask: ops.Mask) -> list[Window]:
     if mask.mean() >= _WORTHWHILE:
         return [(0, mask.shape[0], 0, mask.shape[1])]
     return [(rows.start, rows.stop, columns.start, columns.stop) for rows, columns in boxes]
+
+
+def _widened(cells: slice, length: int) -> slice:
+    """Extend a range to `_MIN_SIDE` cells, within an axis of this length."""
+    side = min(length, max(_MIN_SIDE, cells.stop - cells.start))
+    start = min(max(0, (cells.start + cells.stop - side) // 2), length - side)
+    return slice(start, start + side)
 
 
 def tiles(window: Window) -> Iterator[tuple[Window, Window]]:

@@ -50,6 +50,7 @@ class DISFlow(FlowEstimator):
         reach: Where texture does not determine the motion, it is taken from reliable estimates within about this
             fraction of the short side; 0 leaves the flow unchanged.
         refinements: Iterations of variational refinement per scale; each costs time and adds a little accuracy.
+        sparse: Search fewer patches with fewer iterations, which is faster and blurs the edges of moving objects.
     """
 
     preset: str = "fast"
@@ -57,6 +58,7 @@ class DISFlow(FlowEstimator):
     smoothing: float = 0.7
     reach: float = 0.1
     refinements: int = 3
+    sparse: bool = False
 
     def __post_init__(self) -> None:
         if not self.refinements >= 0:
@@ -66,8 +68,8 @@ class DISFlow(FlowEstimator):
         self._idle: list[cv2.DISOpticalFlow] = []
 
     def for_masks(self) -> Self:
-        """A copy with a coarser grid, twice as fast: accurate enough to warp masks and to estimate camera motion."""
-        return replace(self, short_side=min(self.short_side, _MASK_SIDE), refinements=1)
+        """A copy that is coarser and much faster: accurate enough to warp masks and to estimate camera motion."""
+        return replace(self, short_side=min(self.short_side, _MASK_SIDE), refinements=1, sparse=True)
 
     def prepare(self, frame: UInt8Array) -> PreparedFrame:
         """Downsample and smooth the frame in greyscale, and measure its texture."""
@@ -88,6 +90,9 @@ class DISFlow(FlowEstimator):
             search = cv2.DISOpticalFlow.create(_PRESETS[self.preset])
             search.setFinestScale(1)
             search.setVariationalRefinementIterations(self.refinements)
+            if self.sparse:
+                search.setPatchStride(6)
+                search.setGradientDescentIterations(8)
         found = search.calc(source.picture, target.picture, None)
         self._idle.append(search)
         flow = ops.resize_flow(found, (source.certainty.shape[0], source.certainty.shape[1]))

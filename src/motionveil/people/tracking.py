@@ -38,8 +38,9 @@ _CUT_OFF = 0.9  # relative to the frame's height: boxes that end below are cut o
 _SECOND_INTERVAL, _SMALL_INTERVAL = 1, 3  # seconds between runs of the second detector, and searches for small people
 _SMALL_SIDES = (640, 1280)  # short sides in pixels of the detector's input for small people; the second for images only
 _SMALL = 0.4  # maximum height of small people, relative to the frame
-_HINT, _LIKELY = 0.02, 0.2  # minimum scores of boxes: of hints, and to start or continue a track
+_HINT, _LIKELY = 0.02, 0.15  # minimum scores of boxes: of hints, and to start or continue a track
 _OBVIOUS = 0.6  # minimum score of people without a pose, who are small or mostly occluded
+_PAINTED_SIDE = 60  # short side in pixels at which people are painted over
 _PART = 0.7  # minimum fraction of a silhouette within others for it to be a part of another person
 
 # Tracking. Distances between people are relative to a torso.
@@ -293,6 +294,8 @@ class PeopleTracker:
             if not track.has_pose:
                 body, track.has_pose = self._body_in(box, image)
                 track.joints[last], track.outlines[last] = body.joints, body.outline
+            elif track.is_occluded and (behind := self._body_behind(box, image, last, track)):
+                track.joints[last], track.outlines[last], track.is_occluded = behind.joints, behind.outline, False
             elif track.is_occluded:
                 track.joints[last] = _centred_in(box, track.joints[last])
             overlaps[row], overlaps[:, column] = 0, 0
@@ -314,10 +317,28 @@ class PeopleTracker:
             return body, True
         return Body(upright_in(box), 0.0, np.zeros((0, 2), np.float32)), False
 
+    def _body_behind(self, box: Float32Array, image: UInt8Array, index: int, own: Track | None = None) -> Body | None:
+        """Estimate the pose of a partly occluded person in a box; None if that fails. own: their track, if any.
+
+        The network prefers the most prominent person that it sees, so the others are painted over.
+        """
+        others = [track for track in self._tracks if track is not own and index in track.outlines]
+        others = [track for track in others if overlap(box, box_of(track.joints[index])[None])[0] > 0]
+        if not others:
+            return None
+        mask = np.zeros(image.shape[:2], np.uint8)
+        for track in others:
+            ops.draw_shape(mask, track.outlines[index], 1)
+        body, has_pose = self._body_in(box, ops.inpaint(image, ops.dilate_mask(mask > 0, 2), _PAINTED_SIDE))
+        is_other = any(pose_distance(body.joints, track.joints[index]) < _SAME_POSE for track in others)
+        return body if has_pose and not is_other else None
+
     def _start_track(self, box: Float32Array, images: dict[int, UInt8Array], now: Fraction) -> None:
         """Start a track with a box detected in the last frame, or resume one, and extend it to the frames before."""
         last, image = max(images), images[max(images)]
         body, has_pose = self._body_in(box, image)
+        if (not has_pose or self._is_tracked(body.joints, last)) and (behind := self._body_behind(box, image, last)):
+            body, has_pose = behind, True
         joints = body.joints
         if not (has_pose or box[4] >= _OBVIOUS) or self._is_tracked(joints, last):
             return

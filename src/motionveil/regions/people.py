@@ -13,6 +13,7 @@ from .. import ops
 from .._core.errors import OptionError
 from .._core.streams import fork
 from .._core.types import Clip, Float32Array, Part, Person, UInt8Array
+from ..detection.people import overlap
 from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, torso_of
 from ..people.tracking import clothes_colours, colour_difference
 from .following import Doubt
@@ -23,6 +24,10 @@ _CELL = 4  # side of the cells of masks of people, in pixels
 _HELD = Fraction(2)  # seconds for which an occluded person stays covered at their last visible position
 _HEADS = (Part.HAIR, Part.FACE)
 _HEADS_MARGIN = 4.0  # margin around heads in `Clip.what`, in cells
+
+# Confirmation of a kept person by the detector.
+_SAME_BOX = 0.3  # minimum intersection over union of a box that shows a tracked person
+_RIVAL, _CLEARER = 0.2, 0.8  # minimum score of a box that may show somebody else: absolute, and relative to their own
 
 # Lengths relative to a torso.
 _CLOTHES = 0.12  # margin around limbs for clothes
@@ -170,9 +175,13 @@ class KeptPeople(Derived):
         selection = _Selection(self)
         for clip, heads_of in zip(clips, *opacities, strict=True):
             found = []
-            frames = zip(clip.frames, clip.people or ((),) * len(clip), clip.pts, heads_of, strict=True)
-            for frame, people, time, heads in frames:
-                found.append(_visible(people, selection.advance(frame, people, time), heads))
+            everybody, hints = clip.people or ((),) * len(clip), clip.hints or (None,) * len(clip)
+            for frame, people, boxes, time, heads in zip(
+                clip.frames, everybody, hints, clip.pts, heads_of, strict=True
+            ):
+                kept = selection.advance(frame, people, time)
+                kept = [each for each in kept if boxes is None or selection.confirm(each, people, boxes, frame, time)]
+                found.append(_visible(people, kept, heads))
             yield ops.stack(found)
         selection.finish()
 
@@ -187,6 +196,7 @@ class _Selection:
         # Numbers of people: whose identity is in doubt; who were lost and returned; seen so far; in the last frame.
         self._doubtful, self._returned = set[int](), set[int]()
         self._known, self._before = set[int](), set[int]()
+        self._confirmed: dict[int, bool] = {}  # by number, see `confirm`
         self._recognition = Recognition()
 
     def advance(self, frame: UInt8Array, people: Sequence[Person], time: Fraction) -> list[Person]:
@@ -219,6 +229,23 @@ class _Selection:
                 self._report(person, time)
         self._doubtful = (self._doubtful - recognised) | in_doubt
         return [person for person in kept if person.number not in self._doubtful - recognised]
+
+    def confirm(
+        self, person: Person, people: Sequence[Person], hints: Float32Array, frame: UInt8Array, time: Fraction
+    ) -> bool:
+        """Whether a person was ever detected more clearly than all untracked people who overlap them.
+
+        In a crowd, a pose may be made up of the limbs of several people, all of whom it would uncover.
+        """
+        if not self._confirmed.get(person.number):
+            overlaps = {each.number: overlap(box_of(each.joints, frame), hints) for each in people}
+            own, is_tracked = overlaps[person.number], np.max([*overlaps.values()], 0) >= _SAME_BOX
+            score, rival = (hints[each, 4].max(initial=0) for each in (own >= _SAME_BOX, (own > 0) & ~is_tracked))
+            is_clear = bool(rival < max(_CLEARER * score, _RIVAL))
+            if not is_clear and person.number not in self._confirmed:
+                self._report(person, time)
+            self._confirmed[person.number] = is_clear
+        return self._confirmed[person.number]
 
     def finish(self) -> None:
         """Raise OptionError if there are picks after the end of the video."""

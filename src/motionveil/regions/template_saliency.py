@@ -274,7 +274,7 @@ class KeyframeDetector:
         self._quarters = self._orientation(frame.image, frame.pts, cut=cut)
         is_due = self._swept_at is None or frame.pts - self._swept_at >= self._coverage.sweep_seconds
         self._is_complete = fine and is_due
-        self._last = self._detect(group, fine=fine)
+        self._last = (None if fine else self._redetect(group)) or self._detect(frame, fine=fine)
         self._swept_at = frame.pts if self._is_complete else self._swept_at
         self._fine_at = frame.pts if fine else self._fine_at
         return self._last
@@ -289,12 +289,12 @@ class KeyframeDetector:
         self._image = now
         return True
 
-    def _focus(self, group: Sequence[Frame], known: Sequence[ops.Mask], tallest: float = inf) -> ops.Mask | None:
-        """Where people may be in the last frame of a group, (h, w); None for everywhere.
+    def _focus(self, frame: Frame, known: Sequence[ops.Mask], tallest: float = inf) -> ops.Mask | None:
+        """Where people may be in a frame, (h, w); None for everywhere.
 
         known: masks of places to include. tallest: maximum height of boxes, relative to the frame.
         """
-        frame, is_enabled = group[-1], self._coverage.sweep_seconds and self._shows_people
+        is_enabled = self._coverage.sweep_seconds and self._shows_people
         if not is_enabled or self._is_complete or self._quarters or frame.hints is None:
             return None
         size, shape = (frame.image.shape[0], frame.image.shape[1]), known[0].shape
@@ -304,18 +304,27 @@ class KeyframeDetector:
             focus |= pooled(mask, shape)
         return focus
 
-    def _detect(self, group: Sequence[Frame], *, fine: bool) -> Detections:
-        frame, coverage = group[-1], self._coverage
-        image, usual, focus = frame.image, None, None
-        size = (image.shape[0], image.shape[1])
-        if self._last is not None and not fine and coverage.sweep_seconds:
-            new = (each.new for each in group if each.new is not None and each.new.any())
-            focus = self._focus(group, [ops.to_host(self._last.saliency) > coverage.thresholds[0], *new])
+    def _redetect(self, group: Sequence[Frame]) -> Detections | None:
+        """Detect people where they may be in the last frame of a group; None if the whole frame must be processed."""
+        if self._last is None or not self._coverage.sweep_seconds:
+            return None
+        new = (each.new for each in group if each.new is not None and each.new.any())
+        focus = self._focus(group[-1], [ops.to_host(self._last.saliency) > self._coverage.thresholds[0], *new])
+        found = self._detect(group[-1], focus)
+        # Without context, more objects are mistaken for people. Only whole frames may therefore add any.
+        now, before = (ops.to_host(each.opacity) >= COVERED for each in (found, self._last))
+        labels = ops.pieces(now)[1][now]
+        is_new = np.bincount(labels, before[now]) < np.bincount(labels) / 2
+        return None if focus is not None and is_new.any() else found
+
+    def _detect(self, frame: Frame, focus: ops.Mask | None = None, *, fine: bool = False) -> Detections:
+        image, coverage = frame.image, self._coverage
+        size, usual = (image.shape[0], image.shape[1]), None
         saliency, parts, cells = self._run(self._extractor, image, focus)
         detailed = self._extractor.in_detail(*size) if fine and isinstance(self._extractor, Detailed) else None
         if detailed is not None:
             usual = ops.greatest([saliency, _heads_in(parts) * coverage.head_gain])
-            focus = self._focus(group, [_distant(ops.to_host(usual) > _FAINT), *self._small], _FAR)
+            focus = self._focus(frame, [_distant(ops.to_host(usual) > _FAINT), *self._small], _FAR)
             details = self._run(detailed, image, focus)[:2]
             self._small = [_distant(ops.to_host(details[0]) > coverage.thresholds[1])]
             # A detection in one of the passes suffices, however small it is on the coarser grid.
@@ -338,7 +347,9 @@ class KeyframeDetector:
         resized = ops.to_host(ops.resize_map(usual, (found.opacity.shape[0], found.opacity.shape[1])))
         return found._replace(usual=(resized >= coverage.thresholds[1]).astype(np.int32))
 
-    def _run(self, extractor: FeatureExtractor, image: UInt8Array, focus: ops.Mask | None) -> tuple[Float32Array, Float32Array, Cells]:
+    def _run(
+        self, extractor: FeatureExtractor, image: UInt8Array, focus: ops.Mask | None
+    ) -> tuple[Float32Array, Float32Array, Cells]:
         """Compute the saliency (h, w) of all templates, that of each part (h, w, 7), and the position of the cells."""
         if focus is not None and isinstance(extractor, Focusing):
             grid = extractor.within(image[None], focus)
