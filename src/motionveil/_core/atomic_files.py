@@ -178,7 +178,7 @@ def make_folders(path: Path) -> list[Path]:
 
 
 def remove_empty(folders: list[Path]) -> None:
-    """Delete the empty ones of these folders. folders: deepest first."""
+    """Delete each folder that is empty. Pass the deepest first."""
     for folder in folders:
         with suppress(OSError):
             folder.rmdir()

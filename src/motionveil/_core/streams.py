@@ -8,14 +8,14 @@ from typing import Any, Self, TypeVar
 
 Item = TypeVar("Item")
 
-_POLL = 0.1  # seconds between checks whether to stop
+_POLL = 0.1  # seconds between checks of the stop flag
 _JOIN_TIMEOUT = 2.0  # seconds to wait for all threads at the end
 
 
 def fork(items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
     """Return several independent iterators over one stream, which buffer only the items between them.
 
-    Unlike with `itertools.tee`, which frees items in blocks of 57, each item is freed at once.
+    Each item is freed immediately, whereas `itertools.tee` frees them in blocks of 57.
     """
     source = iter(items)
     buffers: list[deque[Item]] = [deque() for _ in range(count)]
@@ -36,7 +36,7 @@ def fork(items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
 
 
 class Stages:
-    """Runs the steps of a job in threads of their own; a context manager that stops them all.
+    """Runs each step of a job in its own thread; a context manager that stops them all.
 
     Call it with a stream to get the same items, which a thread produces up to `depth` ahead. Decoding, networks and
     encoding release the GIL, so that stages run concurrently. Errors are raised in the consumer, in order.

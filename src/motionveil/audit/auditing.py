@@ -35,16 +35,16 @@ OnProgress = Callable[[str, float], None]
 
 @dataclass(frozen=True)
 class Attackers:
-    """The resources of attackers.
+    """Models and data available to the attacks.
 
     Attributes:
         face_weights: YuNet weights; None to look for them in the weights folder.
-        detectors: Further detectors.
-        flow_weights: RAFT weights, by name or file, for a further measure of preserved motion.
+        detectors: Additional detectors.
+        flow_weights: RAFT weights, by name or file, for an additional measure of preserved motion.
         persons: Images or videos of people who may be in the video, by name.
         shows: The name of the person who is in the video; None if it is not in `persons`.
-        embeddings: Further embeddings, in addition to face and appearance.
-        train_on: Other videos, for the attacker that is trained.
+        embeddings: Embeddings to use besides face and appearance.
+        train_on: Training videos for the learned attack.
         training: Its training settings.
     """
 
@@ -102,13 +102,13 @@ def audit_video(
         method: How the output was made. Default: from the run manifest. Without either, attacks that require it are
             not run, and the report says so.
         window: The part of the original that the output shows. Default: that of the method.
-        attackers: The resources of attackers.
+        attackers: Models and data available to the attacks.
         pictures: Include images in the report; they show the original.
         overwrite: Replace an existing report.
         on_progress: Called with a description of the current step, and the fraction of it that is done.
 
     Returns:
-        The figures and the verdict.
+        The metrics and the verdict.
 
     Raises:
         OptionError: If original and output do not match, or for invalid settings.
@@ -140,7 +140,7 @@ def audit_video(
         if attackers.face_weights is not None:
             raise
         face_detector, no_faces_reason = None, "no face detector weights were given; see --face-weights"
-    persons = {name: _pictures_of(paths) for name, paths in attackers.persons.items()}
+    persons = {name: _sample_images(paths) for name, paths in attackers.persons.items()}
     if attackers.shows is not None and attackers.shows not in persons:
         raise OptionError(f"no person is named {attackers.shows}; choose from those in `persons`, or add them")
     estimators = _flow_estimators(attackers.flow_weights)
@@ -205,7 +205,10 @@ def audit_video(
         "other_fillers": REFERENCE_FILLERS,
         "container": container,
         "weaknesses": _weaknesses(method),
-        "measured": {"how the output was made": how or "not known", **_measured(measures, recoveries, detector)},
+        "measured": {
+            "how the output was made": how or "not known",
+            **_describe_measurement(measures, recoveries, detector),
+        },
         "versions": versions,
     }
     # JSON does not support NaN.
@@ -241,7 +244,9 @@ def _coverage(measures: Measures, requested: set[str]) -> dict[str, dict[str, An
     }
 
 
-def _measured(measures: Measures, recoveries: Mapping[str, Recovery], face_detector: str | None) -> dict[str, str]:
+def _describe_measurement(
+    measures: Measures, recoveries: Mapping[str, Recovery], face_detector: str | None
+) -> dict[str, str]:
     """Describe which frames were measured, and with which settings."""
     nth = [{1: "single", 2: "second", 3: "third"}.get(stride, f"{stride}th") for stride in measures.strides]
     times = ", ".join(f"{float(excerpt.pts[0]):.2f} s" for excerpt in measures.excerpts)
@@ -267,7 +272,7 @@ def _weaknesses(method: KnownMethod | None) -> Sequence[str]:
     return weaknesses(method.preset, hide=hide, strength=method.where.strength, seed=seed)
 
 
-def _pictures_of(paths: Sequence[str | Path]) -> list[UInt8Array]:
+def _sample_images(paths: Sequence[str | Path]) -> list[UInt8Array]:
     """Sample some images of a person."""
     pictures: list[UInt8Array] = []
     for path in paths:
@@ -281,7 +286,7 @@ def _pictures_of(paths: Sequence[str | Path]) -> list[UInt8Array]:
 def _reconstruct(
     measures: Measures, original: str | Path, method: KnownMethod | None, attackers: Attackers, on_progress: OnProgress
 ) -> dict[str, Recovery]:
-    """Run the reconstruction attacks. The results of those that cannot be run contain the reason instead of figures."""
+    """Run the reconstruction attacks. Skipped attacks report a reason instead of metrics."""
     case, others = Case(measures.excerpts, targets=6, attacker_training=attackers.training), attackers.train_on
     if method is not None and measures.excerpts:
         try:
@@ -317,7 +322,7 @@ def _reidentify(
     found = {
         name: [ops.resize_image(frame, (height, width)) for moments in recovery.moments for frame in moments.recovered]
         for name, recovery in recoveries.items()
-        # Attacks that run the method again skip late frames. With a seed that nobody knows, they are not realistic:
+        # Attacks that run the method again skip late frames. If the seed is secret, they are unrealistic:
         # they recover outlines, and count only if they recover the core as well.
         if [moments.indices for moments in recovery.moments] == [moments.indices for moments in shown]
         and (is_seeded or name not in ("known_seed", "known_noise") or recovery.gain > MAX_GAIN)

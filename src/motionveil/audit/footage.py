@@ -119,7 +119,7 @@ def altered_area(original: UInt8Array, output: UInt8Array) -> ops.Mask:
     walls, are not included.
     """
     differences = np.maximum.reduce(cv2.split(cv2.blur(cv2.absdiff(original, output), (7, 7))))
-    # Smaller differences than 5 grey levels hide nothing, and common encoders cause none above 24. 99.9 % of encoding
+    # Differences below 5 grey levels hide nothing, and common encoders cause none above 24. 99.9 % of encoding
     # errors are below 6 times their median.
     threshold = float(np.clip(6 * np.median(differences[::4, ::4]), 5, 24))
     deviations = cv2.blur(cv2.absdiff(original, cv2.blur(original, _WINDOW)), _WINDOW)
@@ -131,7 +131,7 @@ def hidden_area(pair: Pair) -> ops.Mask:
     """Find where nothing of the original is visible, (H, W) bool, including areas that look unaltered by chance.
 
     Skin or hair that is replaced by the same colour is not in `Pair.altered`, but its detail is lost. Plain areas have
-    no detail: they count like the nearest area that has.
+    no detail: they take the value of the nearest textured area.
     """
     before, after = (np.asarray(ops.grey(frame), np.float32) for frame in (pair.original, pair.output))
     before, after = (grey - cv2.blur(grey, _WINDOW) for grey in (before, after))
@@ -172,7 +172,7 @@ def interior(altered: ops.Mask) -> ops.Mask:
     return deep
 
 
-SMALLEST = 0.0002  # minimum size of anything that counts, as a fraction of the frame
+SMALLEST = 0.0002  # minimum area of a component, as a fraction of the frame
 
 
 def shares(mask: ops.Mask, size: tuple[int, ...]) -> Float32Array:
@@ -228,7 +228,7 @@ class Excerpt:
 class ExcerptChooser:
     """Selects `count` excerpts of `length` frames while a video is read: those in which most is replaced.
 
-    One comes from each part of the video if the number of its frames is `expected`, approximately. The core of an
+    Given `expected`, the approximate frame count, excerpts are spread across the video. The core of an
     excerpt is the interior of the altered area that shows people. If it hardly shows any, because other things are
     hidden, it is the whole interior. (Opacity is partial around people, and in the preset `secure` where they were a
     moment ago, but nobody is there.)

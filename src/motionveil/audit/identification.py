@@ -17,7 +17,7 @@ from ..models.engine import load_network
 
 OWN = "the person in the original"
 _FACE = ("forehead", "eyes", "cheek", "lips")
-_SMALLEST = 12  # minimum side in pixels of a crop; smaller people are not recognisable
+_MIN_CROP_SIDE = 12  # minimum side in pixels of a crop; smaller people are not recognisable
 
 CropKind = Literal["face", "person"]
 Place = tuple[slice, slice]  # rows and columns of a box in a frame
@@ -76,7 +76,7 @@ def _binary_patterns(grey: Float32Array, radius: int) -> Float32Array:
 
 
 def _histograms(cells: Any, num_cells: int, bins: Any, num_bins: int, weights: Any) -> Float32Array:
-    """Square roots of the weighted histograms of all cells, one after the other. cells, bins: numbers by pixel."""
+    """Square roots of the weighted histograms of all cells, concatenated. cells, bins: per-pixel indices."""
     counts = np.bincount((cells * num_bins + bins).ravel(), weights.ravel(), num_cells * num_bins)
     counts = counts.reshape(num_cells, num_bins)
     return np.sqrt(counts / np.maximum(counts.sum(axis=1, keepdims=True), 1e-6)).astype(np.float32).ravel()
@@ -172,7 +172,7 @@ class PersonFinder:
         """
         maps = saliency_maps(frame, self._templates, self._extractor)
         certain = maps.max(axis=0) >= 0.4  # the preset secure replaces these pixels completely
-        mask = _largest(certain)
+        mask = _largest_component(certain)
         person = _box_around(mask)
         if person is None:
             return None
@@ -181,18 +181,18 @@ class PersonFinder:
             places = [
                 np.s_[top:bottom, left:right]
                 for left, top, right, bottom in boxes
-                if min(right - left, bottom - top) >= _SMALLEST and mask[(top + bottom) // 2, (left + right) // 2]
+                if min(right - left, bottom - top) >= _MIN_CROP_SIDE and mask[(top + bottom) // 2, (left + right) // 2]
             ]
             face = max(places, key=lambda place: mask[place].size, default=None)
         else:
             best = np.array([template.name for template in self._templates])[maps.argmax(axis=0)]
             # Nose and chin, which are in 'other_person', connect the parts of the face.
-            head = _largest(certain & mask & np.isin(best, (*_FACE, "other_person")))
+            head = _largest_component(certain & mask & np.isin(best, (*_FACE, "other_person")))
             face = _box_around(head & np.isin(best, _FACE)) if _box_around(head) else None
         return FoundPerson(mask.astype(np.float32), person, face)
 
 
-def _largest(mask: ops.Mask) -> ops.Mask:
+def _largest_component(mask: ops.Mask) -> ops.Mask:
     """The largest connected component of a mask (H, W)."""
     count, labels = ops.pieces(mask)
     return labels == 1 + int(np.bincount(labels.ravel(), minlength=count + 2)[1:].argmax())
@@ -201,7 +201,7 @@ def _largest(mask: ops.Mask) -> ops.Mask:
 def _box_around(mask: ops.Mask) -> Place | None:
     """The box around a mask (H, W); None if it is too small."""
     left, top, width, height = cv2.boundingRect(mask.astype(np.uint8))
-    return None if min(width, height) < _SMALLEST else np.s_[top : top + height, left : left + width]
+    return None if min(width, height) < _MIN_CROP_SIDE else np.s_[top : top + height, left : left + width]
 
 
 def identify(
@@ -222,7 +222,7 @@ def identify(
             the second half.
         output: The same frames of the output.
         recovered: The same frames as recovered by attacks, by name.
-        name: Of the person in the original. Images under that name in `persons` are known too.
+        name: Name of the person in the original. Their images in `persons` are added to the gallery.
         faces: Boxes of faces detected in each frame of the original, see `Detector`.
         embeddings: The attackers.
 
@@ -247,7 +247,7 @@ def identify(
             blind.append(embedding.name)  # a person without crops would never be chosen
             continue
         # Persons with more crops would be found more often.
-        known = Gallery({who: _evenly(crops, fewest) for who, crops in gallery.items()}, embedding)
+        known = Gallery({who: _sample_evenly(crops, fewest) for who, crops in gallery.items()}, embedding)
         crops = {
             attack: _crops(frames[half:], places[half:], embedding)
             for attack, frames in {"original": original, "output": output, **recovered}.items()
@@ -270,7 +270,7 @@ def identify(
 
 
 def _crops(frames: Sequence[UInt8Array], found: Sequence[FoundPerson | None], embedding: Embedding) -> list[Crop]:
-    """The crops that an embedding needs, of the frames that show them."""
+    """Extract the crops that an embedding needs, skipping frames without one."""
     places = [
         (frame, each.mask, getattr(each, embedding.crop_kind))
         for frame, each in zip(frames, found, strict=True)
@@ -279,7 +279,7 @@ def _crops(frames: Sequence[UInt8Array], found: Sequence[FoundPerson | None], em
     return [Crop(frame[place], mask[place]) for frame, mask, place in places if place is not None]
 
 
-def _evenly(crops: Sequence[Crop], count: int) -> list[Crop]:
+def _sample_evenly(crops: Sequence[Crop], count: int) -> list[Crop]:
     """Select `count` evenly spaced crops."""
     return [crops[i] for i in np.unique(np.linspace(0, len(crops) - 1, count).round().astype(int))]
 
@@ -293,9 +293,9 @@ class Gallery:
         self._vectors = np.stack([embedding(crop) for theirs in crops.values() for crop in theirs])
 
     def hits(self, name: str, crops: Sequence[Crop]) -> float:
-        """For how many crops the nearest one in the gallery, by cosine similarity, shows this person.
+        """Count the crops whose nearest neighbour in the gallery (cosine similarity) is this person.
 
-        Fractional if several persons are equally near.
+        Ties count fractionally.
         """
         hits = 0.0
         for crop in crops:
@@ -305,7 +305,7 @@ class Gallery:
         return hits
 
     def recognise(self, name: str, crops: Sequence[Crop]) -> tuple[float | None, float, float | None]:
-        """Returns the rate of hits, its p-value, and the rate for crops with the same texture that show nobody.
+        """Return the hit rate, its p-value, and the baseline rate for scrambled crops.
 
         Uninformative crops of one clip are similar and share a nearest neighbour, so that the rate can be anything from
         0 to 1. Only a rate above chance with a p-value of 0.1 or less is recognition. In noise, orientation, brightness
@@ -314,13 +314,13 @@ class Gallery:
         """
         if not crops:
             return None, 1.0, None
-        rate, chosen = self.hits(name, crops) / len(crops), _evenly(crops, 8)
+        rate, chosen = self.hits(name, crops) / len(crops), _sample_evenly(crops, 8)
         hits = self.hits(name, chosen)
         if not hits:
-            return rate, 1.0, None  # there is nothing to explain
+            return rate, 1.0, None  # no significance test needed
         scrambled = [
             self.hits(name, [_scrambled(crop, turns, mirrored, colours) for crop in chosen])
-            for turns in (1, 2, 3)  # without a turn, a face is still recognisable
+            for turns in (1, 2, 3)  # an unrotated face is still recognisable
             for mirrored in (False, True)
             for colours in range(3)
         ]

@@ -15,7 +15,7 @@ from .terminal import say
 
 
 def make_bar(name: str, *, quiet: bool, **options: Any) -> Any:
-    """A bar of tqdm with these options. It appears after two seconds, and disappears at the end."""
+    """Create a tqdm bar. It appears after two seconds, and disappears at the end."""
     return tqdm(desc=printable(name), delay=2, disable=quiet or None, dynamic_ncols=True, leave=False, **options)
 
 

@@ -29,7 +29,7 @@ class LazyGroup(click.Group):
         if plugins is not None:
             self._places |= {point.name: point.value for point in entry_points(group=plugins)}
         self._help = {name: text for name, (_, text) in subcommands.items()}
-        # click suggests these names for misspelt ones.
+        # click uses these names for "did you mean" suggestions.
         super().__init__(commands={name: click.Command(name) for name in self._places}, **kwargs)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -46,7 +46,7 @@ class LazyGroup(click.Group):
             raise click.UsageError(text, ctx)
         return super().resolve_command(ctx, args)
 
-    def _described(self) -> dict[str, str]:
+    def _summaries(self) -> dict[str, str]:
         """Subcommand → one line of help."""
         return {
             name: self._help.get(name) or resolve_name(place).get_short_help_str(100)
@@ -55,10 +55,10 @@ class LazyGroup(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
-            formatter.write_dl(list(self._described().items()))
+            formatter.write_dl(list(self._summaries().items()))
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        named = [CompletionItem(name, help=text) for name, text in self._described().items()]
+        named = [CompletionItem(name, help=text) for name, text in self._summaries().items()]
         named = [item for item in named if item.value.startswith(incomplete)]
         return [*named, *click.Command.shell_complete(self, ctx, incomplete)]
 

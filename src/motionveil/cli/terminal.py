@@ -1,4 +1,4 @@
-"""Output on the terminal; no other module writes to it. Messages of the library name options instead of parameters."""
+"""All terminal output. Parameter names in library messages are rewritten as command-line options."""
 
 import re
 from collections.abc import Callable, Collection, Sequence
@@ -10,7 +10,7 @@ from .._core.errors import MotionveilError
 from .._core.printable import printable
 
 Item = TypeVar("Item")
-_LONGEST = 2000  # characters of a line
+_MAX_LINE_LENGTH = 2000  # characters
 _SAME = (
     "audio", "colours", "detector", "end", "engine", "features", "filler", "flow", "frame_rate", "hide", "inverse",
     "match_first", "metadata", "method", "name", "objects", "overwrite", "precision", "preset", "preview", "resume",
@@ -31,8 +31,8 @@ OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _SAME} | {
 def say(text: object, *, error: bool = False) -> None:
     """Print one line, to standard error if `error` is set. Control characters in the text are escaped."""
     line = printable(with_options(str(text)) if error else text)
-    if len(line) > _LONGEST:
-        line = f"{line[: _LONGEST // 2]} … {line[-_LONGEST // 2 :]}"
+    if len(line) > _MAX_LINE_LENGTH:
+        line = f"{line[: _MAX_LINE_LENGTH // 2]} … {line[-_MAX_LINE_LENGTH // 2 :]}"
     click.echo(line, err=error)
 
 
@@ -49,7 +49,7 @@ def with_options(message: str) -> str:
 
 
 def say_failures(errors: Collection[str], total: int) -> None:
-    """Print the errors of those items that failed, out of all."""
+    """Print a summary of the failed items."""
     for error in errors:
         say(f"motionveil: error: {error}", error=True)
     if errors:

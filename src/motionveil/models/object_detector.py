@@ -38,7 +38,7 @@ class ObjectDetector(nn.Module):
 
     def __init__(self, folder: Path, mean: Sequence[float], deviation: Sequence[float]) -> None:
         super().__init__()
-        self.model = _loaded(folder)
+        self.model = _load_model(folder)
         self.mean, self.deviation = (255 * torch.tensor(each)[:, None, None] for each in (mean, deviation))
 
     def forward(self, images: Tensor) -> tuple[Tensor, Tensor]:
@@ -53,7 +53,7 @@ class ObjectDetector(nn.Module):
 class OpenVocabularyDetector:
     """Open-vocabulary detectors: OWLv2 (Minderer et al., NeurIPS 2023), Grounding DINO (Liu et al., ECCV 2024) …
 
-    folder: has all files of the network: weights, configuration and tokenizer.
+    folder: contains the weights, configuration and tokenizer.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -79,7 +79,7 @@ def _silence_logging() -> None:
     log.disable_progress_bar()
 
 
-def _loaded(folder: Path) -> Any:
+def _load_model(folder: Path) -> Any:
     config = transformers.AutoConfig.from_pretrained(folder)
     state: dict[str, Tensor] = {}
     given: Any = getattr(config, "backbone_config", None)

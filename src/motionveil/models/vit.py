@@ -181,7 +181,7 @@ class DescriptorTransformer(nn.Module):
         self.norm = nn.Identity() if is_token else nn.LayerNorm(channels, eps=1e-6)
         self.facet = nn.Identity() if is_token else nn.Linear(channels, channels)
         # Position embeddings for this size, and tokens common to all images, are computed once.
-        positions = _positions(state["pos_embed"].float(), size, self.grid)
+        positions = _interpolate_positions(state["pos_embed"].float(), size, self.grid)
         common = [state["cls_token"].float() + positions[:, :1]]
         if shape.registers:
             common.append(state["register_tokens"].float())
@@ -208,7 +208,7 @@ class DescriptorTransformer(nn.Module):
         self.requires_grad_(False).eval()
 
     def normalised(self) -> list[tuple[nn.Module, nn.Module]]:
-        """Pairs of a normalisation and the only linear layer that reads it."""
+        """Pair each normalisation layer with the single linear layer that it feeds."""
         blocks: Any = self.blocks
         pairs = [pair for block in blocks for pair in ((block.norm1, block.attn.qkv), (block.norm2, block.mlp.fc1))]
         return pairs if isinstance(self.facet, nn.Identity) else [*pairs, (self.norm, self.facet)]
@@ -240,7 +240,7 @@ def check_settings(shape: ViTShape, *, layer: int, facet: str, stride: int) -> N
         raise OptionError(f"a stride of {stride} does not divide the patch; choose from {', '.join(divisors)}")
 
 
-def _positions(embedding: Tensor, size: tuple[int, int], grid: tuple[int, int]) -> Tensor:
+def _interpolate_positions(embedding: Tensor, size: tuple[int, int], grid: tuple[int, int]) -> Tensor:
     """Position embeddings (1, 1 + h * w, D) interpolated to another grid: bicubic, with DINO's 0.1 in the scale."""
     side = round(sqrt(embedding.shape[1] - 1))
     if grid == (side, side) and size[0] == size[1]:

@@ -20,7 +20,7 @@ import platformdirs
 from .._core.atomic_files import PendingFile, move_into_place, temporary_path
 from .._core.errors import OutputError, WeightsError
 
-LOCK = "weights.lock.json"  # file beside the weights, with the digests of those whose publisher gives none
+LOCK = "weights.lock.json"  # file beside the weights, for digests that are not published
 OnProgress = Callable[[int, int | None], None]
 _BLOCK = 1 << 20
 
@@ -147,7 +147,7 @@ class Digest(NamedTuple):
 
 
 def _digest_of(path: Path) -> Digest:
-    """The digest of a file, computed once while it is not modified."""
+    """The digest of a file, cached until the file changes."""
     state = path.stat()
     return _digest(path.resolve(), state.st_size, state.st_mtime_ns, state.st_ino)
 
@@ -163,7 +163,7 @@ def weights_sha256(path: str | Path) -> str:
     return _digest_of(Path(path)).sha256
 
 
-def _recorded(folder: Path) -> dict[str, Digest]:
+def _read_lock_file(folder: Path) -> dict[str, Digest]:
     """The digests in the lock file of a folder, by file name. Raises WeightsError if it is damaged."""
     path = folder / LOCK
     try:
@@ -177,14 +177,14 @@ def _recorded(folder: Path) -> dict[str, Digest]:
         ) from error
 
 
-def _expected(weights: Weights, folder: Path) -> Digest | None:
+def _expected_digest(weights: Weights, folder: Path) -> Digest | None:
     """The published digest of weights, otherwise the one recorded in the folder; None if neither exists."""
-    return Digest(weights.sha256, weights.size) if weights.sha256 else _recorded(folder).get(weights.file)
+    return Digest(weights.sha256, weights.size) if weights.sha256 else _read_lock_file(folder).get(weights.file)
 
 
 def has_expected_size(weights: Weights, path: Path) -> bool:
     """Whether a file in a weights folder has the expected size. Does not read it."""
-    expected, size = _expected(weights, path.parent), path.stat().st_size
+    expected, size = _expected_digest(weights, path.parent), path.stat().st_size
     return size == expected.size if expected else _is_close_to_published(size, weights)
 
 
@@ -205,7 +205,7 @@ def verify_weights(weights: Weights, path: Path) -> bool:
 
 def _check(weights: Weights, path: Path, folder: Path, name: str, remedy: str) -> bool:
     """Compare a file with what was published, or else recorded in a folder. name, remedy: for the message."""
-    digest, expected = _digest_of(path), _expected(weights, folder)
+    digest, expected = _digest_of(path), _expected_digest(weights, folder)
     if expected is not None:
         is_right, wanted = digest == expected, f"{expected.size} bytes with sha256 {expected.sha256[:8]}…"
     elif weights.digits:
@@ -222,7 +222,7 @@ def _check(weights: Weights, path: Path, folder: Path, name: str, remedy: str) -
     )
 
 
-# Installation: files are verified, and stored completely or not at all
+# Installation: files are verified and stored atomically
 
 
 def fetch_weights(
@@ -313,7 +313,7 @@ def _store(weights: Weights, temporary: Path, target: Path, origin: str) -> None
     if weights.sha256:
         move_into_place(temporary, target, overwrite=True)
         return
-    entries = {**_recorded(target.parent), target.name: _digest_of(temporary)}
+    entries = {**_read_lock_file(target.parent), target.name: _digest_of(temporary)}
     text = json.dumps({name: entries[name]._asdict() for name in sorted(entries)}, indent=2)
     with PendingFile(target.parent / LOCK, f"{text}\n".encode()) as lock:
         move_into_place(temporary, target, overwrite=True)

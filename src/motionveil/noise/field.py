@@ -15,7 +15,7 @@ from .particles import ParticleField
 
 Transport = Literal["particles", "accumulated", "first_frame"]
 
-_FINEST = 4.0  # minimum grain in pixels of particles; finer noise would need too many
+_MIN_PARTICLE_GRAIN = 4.0  # minimum grain in pixels of particles; finer noise would need too many
 _BLOB = 0.577  # standard deviation of a particle's blob relative to the grain, as wide as the splines of drawn noise
 _TEXTURE, _LIGHT = 0.8, 0.7  # contrast of shaded noise and of its shading, relative to noise without shading
 
@@ -24,7 +24,7 @@ class Renewals:
     """The random generators of one video: `first`, and another for each later section.
 
     Args:
-        seed: Determines all of them. None draws from the operating system's entropy.
+        seed: Seeds all generators. None draws from the operating system's entropy.
         section: Length of a section in seconds.
     """
 
@@ -34,7 +34,7 @@ class Renewals:
         self.first = np.random.default_rng(self._seed)
 
     def at(self, time: Fraction) -> np.random.Generator | None:
-        """The generator of a later section if this is its first frame; None at all other frames."""
+        """Return a new generator at each section boundary, otherwise None."""
         number = self._sections.begins(time)
         if not number:
             return None
@@ -88,7 +88,7 @@ class NoiseField:
             raise OptionError(f"the grain of the noise must be at least 1 pixel, not {grain:g}")
         generator = np.random.default_rng() if generator is None else generator
         self.image: NoiseImage | None = None
-        if transport != "particles" or grain < _FINEST:
+        if transport != "particles" or grain < _MIN_PARTICLE_GRAIN:
             first_frame = transport == "first_frame"
             self.image = NoiseImage((height, width), grain, statistics, generator, device, first_frame=first_frame)
             return

@@ -63,7 +63,7 @@ class ParticleField:
         visible = np.ones(self.size, bool)
         if opacity is not None:
             visible = ops.to_host(ops.resize_map(opacity, self.size)) > 0
-        needed = self._needed(visible)
+        needed = self._active_area(visible)
         if flow_to_previous is None or self.particles is None:
             self.particles = self._new_particles(needed, np.zeros(needed.shape, np.float32), _MIN_INITIAL, weight=1.0)
             for _ in range(8):
@@ -72,7 +72,7 @@ class ParticleField:
         else:
             flow = ops.to_host(flow_to_previous)
             self._move(self.particles, flow)
-            self.particles = self._updated(self.particles, needed, flow)
+            self.particles = self._rebalance(self.particles, needed, flow)
         part = ops.box_of(visible, 2)
         return self._draw(self.particles, part), part
 
@@ -82,7 +82,7 @@ class ParticleField:
         if self.particles is not None:
             self.particles["leaving"] = True
 
-    def _needed(self, visible: ops.Mask) -> ops.Mask:
+    def _active_area(self, visible: ops.Mask) -> ops.Mask:
         """Where particles are needed: in and near the visible region, on the grid with its border."""
         padded = np.pad(visible, self.border, mode="edge").astype(np.float32)
         if visible.all():
@@ -133,7 +133,7 @@ class ParticleField:
         points.reshape(-1, 2)[: len(places)] = (places + 0.5) / scale - 0.5
         return ops.sample(flow, points).reshape(-1, 2)[: len(places)] * scale
 
-    def _updated(self, particles: Particles, needed: ops.Mask, flow: Float32Array) -> Particles:
+    def _rebalance(self, particles: Particles, needed: ops.Mask, flow: Float32Array) -> Particles:
         """Add particles where there are too few, and fade them where there are too many or none are needed."""
         density = self._density(particles)
         at, there = self._grid_indices(particles["place"])

@@ -17,9 +17,9 @@ _CORE = 0.35  # minimum depth within a head, relative to its maximum, at which i
 _SAMPLES = 64  # number of points at which it is measured
 
 _SIDE = 160  # short side in pixels at which relief is computed
-_SOFT = 1.6  # smoothing of the height, in these pixels
-_HEAD = 0.8  # height of heads above the rest of the body, so that a head in front of the body can be seen
-_STEEP = 0.7  # vertical component of surface normals; lower values exaggerate the relief
+_RELIEF_SIGMA = 1.6  # smoothing of the height, in these pixels
+_HEAD_HEIGHT = 0.8  # height of heads above the rest of the body, so that a head in front of the body can be seen
+_NORMAL_Z = 0.7  # vertical component of surface normals; lower values exaggerate the relief
 _LIGHT = (-0.45, -0.65, 0.61)  # direction of the light: from the top left
 
 
@@ -66,7 +66,7 @@ def with_stiff_heads(flow: Float32Array, heads: Float32Array | None) -> Float32A
         return flow
     y, x = np.divmod(_core_samples(numbers, count), size[1])
     result = np.array(ops.to_host(flow))
-    shift, rotation = _rigid(np.stack([x, y], -1).astype(np.float32), result[y, x])
+    shift, rotation = _fit_rigid_motion(np.stack([x, y], -1).astype(np.float32), result[y, x])
     distance, rows, columns = ops.nearest(numbers > 0)
     near = distance <= _BLEND
     head = numbers[rows[near], columns[near]] - 1
@@ -87,11 +87,11 @@ def _core_samples(numbers: ops.Labels, count: int) -> npt.NDArray[np.int64]:
     return np.stack(samples)
 
 
-def _rigid(places: Float32Array, steps: Float32Array) -> tuple[Float32Array, Float32Array]:
+def _fit_rigid_motion(places: Float32Array, steps: Float32Array) -> tuple[Float32Array, Float32Array]:
     """Fit a shift (k, 2) and a small rotation (k,) to the steps (k, n, 2) of points (k, n, 2) of k components.
 
     A point p moves by shift + rotation * (-p.y, p.x). Least squares, reweighted three times by how well each point
-    fits, so that independent motion does not count.
+    fits, to suppress outliers.
     """
     (x, y), (u, v) = np.moveaxis(places, -1, 0), np.moveaxis(steps, -1, 0)
     shift_x, shift_y, rotation = ops.medians(u), ops.medians(v), np.zeros((len(x), 1), np.float32)
@@ -125,7 +125,7 @@ def relief(opacity: Float32Array, heads: Float32Array | None = None) -> Float32A
     if heads is not None:
         of_heads = ops.to_host(ops.resize_map(heads, size)) >= 0.5
         if not of_heads.all():
-            height = height + np.float32(_HEAD) * ops.depth(of_heads) ** 0.5
-    down, across = np.gradient(ops.smooth(cast(Float32Array, height), _SOFT))
-    lit = (_STEEP * _LIGHT[2] - across * _LIGHT[0] - down * _LIGHT[1]) / np.sqrt(across**2 + down**2 + _STEEP**2)
+            height = height + np.float32(_HEAD_HEIGHT) * ops.depth(of_heads) ** 0.5
+    down, across = np.gradient(ops.smooth(cast(Float32Array, height), _RELIEF_SIGMA))
+    lit = (_NORMAL_Z * _LIGHT[2] - across * _LIGHT[0] - down * _LIGHT[1]) / np.sqrt(across**2 + down**2 + _NORMAL_Z**2)
     return ops.to_device(np.asarray(2 * lit.clip(0, 1) - 0.9, np.float32), ops.device_of(opacity))

@@ -78,6 +78,12 @@ def build_obfuscator(
         still: Use the settings for single images.
         frames: Frames in which to find templates that the extractor lacks, (T, H, W, 3) uint8 RGB, or a function that
             returns them.
+
+    Example:
+        ```
+        method = build_obfuscator(hide="face")
+        obfuscate_video("film.mp4", "veiled.mp4", obfuscator=method)
+        ```
     """
     networks, where = Networks(preset), where_of(hide, where)
     region, _ = choose_region(where, networks, still=still, extractor=extractor, library=library, frames=frames)
@@ -269,6 +275,11 @@ def make_filler(
 
     Raises:
         OptionError: Unknown name or option.
+
+    Example:
+        ```
+        filler = make_filler("pixelate", cell=16)
+        ```
     """
     if options.get("statistics") == "video":
         measured = frames_for("measuring the statistics of the noise", "choose other `statistics`", frames)

@@ -27,6 +27,13 @@ class Networks:
 
     Args:
         preset: Name of a preset, or a preset of your own.
+
+    Example:
+        ```
+        networks = Networks("secure")
+        for name in ("a.mp4", "b.mp4"):
+            obfuscate_video(name, f"veiled/{name}", networks=networks)
+        ```
     """
 
     def __init__(self, preset: str | Preset = "secure") -> None:
@@ -69,7 +76,7 @@ class Networks:
             objects: Whether the preset's detector is also used for objects; then it need not support people.
 
         Raises:
-            MotionveilError: As `HubDetector`, if the preset has one.
+            MotionveilError: If the preset's detector cannot be used.
         """
         if still not in self._people:
             is_used = self.preset.detector is not None and (not objects or self.detector.knows("person"))
@@ -78,14 +85,14 @@ class Networks:
         return self._people[still]
 
     def extractor_of(self, fingerprint: str) -> FeatureExtractor:
-        """The extractor that a template of an object was made with. Raises MotionveilError as `ViTEncoder.of`."""
+        """The extractor that produced an object template. Raises the same errors as `ViTEncoder.of`."""
         if fingerprint not in self._others:
             self._others[fingerprint] = ViTEncoder.of(fingerprint, threads=share_of_cores(2))
         return self._others[fingerprint]
 
     @cached_property
     def detector(self) -> HubDetector:
-        """The detector of objects. Raises MotionveilError as `HubDetector`, and if the preset has none."""
+        """The object detector. Raises MotionveilError if the preset has none, or if it fails to load."""
         if self.preset.detector is None:
             raise OptionError('objects are found by a detector; name one, such as `detector="facebook/detr-resnet-50"`')
         return HubDetector(self.preset.detector, (), threads=share_of_cores(2))
@@ -102,7 +109,7 @@ class Networks:
 
 
 def create(kind: str, table: Mapping[str, Callable[..., Made]], name: str, options: Mapping[str, object]) -> Made:
-    """Create an entry of a table. Raises OptionError for an unknown name or option."""
+    """Instantiate a registered class by name. Raises OptionError for an unknown name or option."""
     if name not in table:
         raise OptionError(f"unknown {kind} {name!r}; choose from {', '.join(table)}")
     known = inspect.signature(table[name]).parameters
@@ -117,7 +124,7 @@ def create(kind: str, table: Mapping[str, Callable[..., Made]], name: str, optio
 
 
 def frames_for(purpose: str, remedy: str, frames: Frames | UInt8Array | None) -> UInt8Array:
-    """Return the frames, or call the function that does. Raises OptionError if there are none.
+    """Return `frames`, calling it first if it is a function. Raises OptionError if there are none.
 
     purpose, remedy: for the message, what the frames are needed for, and what to do without them.
     """

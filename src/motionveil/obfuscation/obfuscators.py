@@ -18,11 +18,11 @@ Item = TypeVar("Item")
 class Obfuscator(Protocol):
     """An obfuscation method. It holds only settings and weights, so one object can process several videos at once.
 
-    A method may describe itself to manifests with a method `as_record`, which returns JSON-serialisable data.
+    An optional `as_record` method returns JSON-serialisable settings for the run manifest.
     """
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Clip]:
-        """The obfuscated clips, divided like the input; frame counts, sizes and timestamps are preserved."""
+        """Yield one obfuscated clip per input clip; frame counts, sizes and timestamps are preserved."""
         ...
 
 

@@ -14,7 +14,7 @@ from .networks import Frames, Networks
 from .presets import Preset
 
 Result = TypeVar("Result")
-_SIZE = 1_000_000_000  # bytes: some thousand frames with the embedded encoder, and some hundred with DINO and RAFT
+_MAX_BYTES = 1_000_000_000  # thousands of frames with the embedded encoder, hundreds with DINO and RAFT
 
 
 class ResultCache:
@@ -82,24 +82,24 @@ class CachedExtractor(_CachedNetwork):
         return int(self._network.channels)
 
     def __call__(self, frames: UInt8Array) -> DescriptorGrid:
-        grid: DescriptorGrid = self._cached(lambda: self._network(frames), _content(frames))
+        grid: DescriptorGrid = self._cached(lambda: self._network(frames), _frames_key(frames))
         return grid
 
     def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
-        """See `Focusing`."""
+        """Compute descriptors inside a mask (h, w), or everywhere if the extractor is not `Focusing`."""
         if not isinstance(self._network, Focusing):
             return self(frames)
-        return self._cached(lambda: self._network.within(frames, focus), _content(frames), focus.tobytes())
+        return self._cached(lambda: self._network.within(frames, focus), _frames_key(frames), focus.tobytes())
 
     def _in_detail(self, height: int, width: int) -> FeatureExtractor | None:
         found = self._network.in_detail(height, width) if isinstance(self._network, Detailed) else None
         return None if found is None else CachedExtractor(found, self._cache)
 
     def people_by_turn(self, frame: UInt8Array) -> Sequence[float]:
-        """See `OrientationAware`; frames count as upright if the extractor cannot tell."""
+        """Score the four rotations of a frame. Assumes upright if the extractor is not `OrientationAware`."""
         if not isinstance(self._network, OrientationAware):
             return 1.0, 0.0, 0.0, 0.0
-        return self._cached(lambda: self._network.people_by_turn(frame), "by turn", _content(frame))
+        return self._cached(lambda: self._network.people_by_turn(frame), "by turn", _frames_key(frame))
 
 
 Prepared = tuple[object, Callable[[], Any]]
@@ -110,11 +110,11 @@ class CachedFlow(_CachedNetwork, FlowEstimator):
     """A flow estimator with a cache."""
 
     def prepare(self, frame: UInt8Array) -> Prepared:
-        """See `FlowEstimator`."""
-        return _content(frame), cache(lambda: self._network.prepare(frame))
+        """Return the frame's cache key, and defer preprocessing until a cache miss."""
+        return _frames_key(frame), cache(lambda: self._network.prepare(frame))
 
     def between(self, source: Prepared, target: Prepared) -> Float32Array:
-        """See `FlowEstimator`."""
+        """Return the flow (h, w, 2) between two prepared frames, from the cache if possible."""
         return self._cached(lambda: self._network.between(source[1](), target[1]()), source[0], target[0])
 
 
@@ -123,12 +123,12 @@ class RememberingNetworks(Networks):
 
     def __init__(self, preset: Preset) -> None:
         super().__init__(preset)
-        self._cache = ResultCache(_SIZE)
+        self._cache = ResultCache(_MAX_BYTES)
         self._subject: object = None
         self._caching: dict[bool, CachedExtractor] = {}
 
     def about(self, subject: object) -> Self:
-        """Select the video or frame to process, and clear the cache if it is another one. Returns the networks."""
+        """Select the video or frame to process, and clear the cache if it has changed. Returns the networks."""
         if subject != self._subject:
             self._cache.forget()
             self._subject = subject
@@ -147,6 +147,6 @@ class RememberingNetworks(Networks):
         return CachedFlow(super().flow, self._cache)
 
 
-def _content(frames: UInt8Array) -> tuple[object, ...]:
-    """The key of frames: their content and device."""
+def _frames_key(frames: UInt8Array) -> tuple[object, ...]:
+    """Cache key for frames, from their content and device."""
     return ops.device_of(frames), frames.shape, hashlib.blake2b(ops.to_host(frames).tobytes()).digest()

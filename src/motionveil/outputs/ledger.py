@@ -34,7 +34,7 @@ class Ledger:
     Only one process can open it at a time. It remains valid if the process is killed at any time, and does not contain
     the names of sources. All methods raise OutputError if it cannot be written, is damaged, or is in use.
 
-    folder: the output folder; None keeps the ledger in memory, so that only manifests tell what earlier runs completed.
+    folder: the output folder; None keeps the ledger in memory, so resuming relies on manifests alone.
     """
 
     def __init__(self, folder: Path | None = None) -> None:
@@ -96,7 +96,7 @@ class Ledger:
     def is_complete(self, source: str | Path | int, output: Path, settings: str | None) -> bool:
         """Whether an output was made from this source with these settings, and neither file has changed since.
 
-        The files are compared with the ledger, and then with the manifest. In case of doubt, the result is False.
+        The files are compared with the ledger, and then with the manifest. Returns False if unsure.
         """
         marks = mark(source), mark(output)
         if settings is None or None in marks:

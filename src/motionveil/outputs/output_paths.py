@@ -1,4 +1,4 @@
-"""Paths of outputs, and of the files beside them."""
+"""Paths of outputs and their sidecar files."""
 
 import os
 from collections.abc import Callable, Iterable, Sequence
@@ -28,7 +28,7 @@ Pairs = list[tuple[str | Path | int, Path]]
 
 
 class SidePaths(NamedTuple):
-    """Files beside an output; None if not requested."""
+    """Sidecar files of an output; None if not requested."""
 
     preview: Path | None
     sheet: Path | None

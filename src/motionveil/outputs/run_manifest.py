@@ -71,7 +71,7 @@ class SourceFile:
         return status.st_size, status.st_mtime_ns
 
     def check(self) -> None:
-        """Raise InputError if another file is at the path now. Call this after the source was opened for reading."""
+        """Raise InputError if the file has been replaced. Call this after the source was opened for reading."""
         if self._file is not None and not is_same(self._file.fileno(), self._path):
             raise InputError(f"{self._path} was replaced while it was being opened: run the command again")
 
@@ -170,7 +170,7 @@ def make_record(
 ) -> bytes:
     """Create a run manifest as JSON, with further entries, such as `settings`, see `settings_of`.
 
-    It never includes folders of files, passwords and parameters of URLs, or the seed. Names that are not valid Unicode
+    It never includes directory names, URL passwords, query strings, or the seed. Names that are not valid Unicode
     are escaped.
 
     digest: sha256 of the source, see `SourceFile`. target: the final path. output: the current, temporary path.
@@ -192,7 +192,7 @@ def settings_digest(
 
     Args:
         settings: The settings of a manifest: `recipe_of`, window, encoding, and whether there is a seed.
-        version: That of motionveil.
+        version: The motionveil version.
         masks: The sha256 of each mask file, which manifests do not contain.
         obfuscator: The record of a learned method.
     """

@@ -79,13 +79,20 @@ def obfuscate_image(
     networks: Networks | None = None,
     seed: int | None = None,
 ) -> UInt8Array:
-    """Obfuscate one image, at a higher resolution than frames of a video. Arguments as in `obfuscate_frames`.
+    """Obfuscate one image, (H, W, 3) uint8.
+
+    Detection runs at a higher resolution than for video. Keyword arguments are the same as for `obfuscate_frames`.
 
     Returns:
         (H, W, 3) uint8, a new array.
 
     Raises:
         MotionveilError: If the arguments are invalid; the message names the fix.
+
+    Example:
+        ```
+        veiled = obfuscate_image(read_picture("photo.jpg"), hide="face")
+        ```
     """
     method = _method(hide, where, preset, filler, networks, seed, still=True)
     (result,) = _obfuscated(method, [image], Fraction(25), _order(channels))

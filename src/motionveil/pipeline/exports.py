@@ -118,7 +118,7 @@ def write_export(
         library: Templates to choose from. Default: those of `default_library`.
         window: Which part of the source to read.
         seed: As in `build_obfuscator`.
-        keep_names: Name frames of a folder or sequence of images as they are.
+        keep_names: Keep the original file names of an image folder or sequence.
         overwrite: Replace an existing export.
         on_progress: Called after each clip.
 
@@ -127,6 +127,11 @@ def write_export(
 
     Raises:
         MotionveilError: The message says what to do. Nothing is written.
+
+    Example:
+        ```
+        folder = write_export("film.mp4", "exports", export=Export(what=["flow", "mask"]))
+        ```
     """
     export, networks, window = export or Export(), networks or Networks(), window or Window()
     folders = "flow|flow_colours|saliency/[^/]+|noise|mask"
@@ -230,6 +235,11 @@ def write_saliency(
         networks: Networks to use. Default: `MAPS`.
         video: Also write the overlay.
         match_first: Replace each template by its best match in the first frame, see `saliency.matched`.
+
+    Example:
+        ```
+        folder = write_saliency("film.mp4", "maps", attributes=["hair"])
+        ```
     """
     window, networks = window or Window(), networks or Networks(MAPS)
     with _results(source, directory, window, "maps", "[^/]+", keep_names, overwrite, on_progress) as results:

@@ -47,10 +47,10 @@ from .progress import OnProgress
 from .runner import Notices, Section, Window
 
 _FOLDER = ".sections-"
-_MEMORY = 1.5  # seconds for which detection may depend on earlier frames; with more, sections would not fit together
-_LEAST = 0.25  # minimum length of the first and last section, relative to the others
-_SLOWEST = 5  # frames per second; with fewer, noise would be renewed too late
-_SMALLEST = 2000  # bytes per second of any video: smaller files are short, and need not be opened
+_MAX_CONTEXT = 1.5  # seconds of context that detection may use; more would leave seams between sections
+_MIN_EDGE_LENGTH = 0.25  # minimum length of the first and last section, relative to the others
+_MIN_FRAME_RATE = 5  # frames per second; with fewer, noise would be renewed too late
+_MIN_BYTE_RATE = 2000  # bytes per second; rules out short files without opening them
 
 
 @dataclass(frozen=True)
@@ -61,15 +61,15 @@ class Job:
     target: Path
     overwrite: bool = False
     section: Section | None = None  # process only this section, with this `encoding`
-    encoding: Encoding | None = None  # None for that of the batch
+    encoding: Encoding | None = None  # None uses the batch's encoding
     parts: tuple[EncodedPart, ...] = ()  # all sections of the file, already processed, to join
 
 
-Outcome = Result | MotionveilError  # of a job: its result, or why there is none
+Outcome = Result | MotionveilError
 
 
 class TemporaryError(MotionveilError):
-    """Another attempt may succeed: the cause is not known to be in the file or the settings."""
+    """A retryable failure, not known to be caused by the file or the settings."""
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,7 @@ class BatchSettings:
     preview: bool = False
     record: bool = True
     seed: int | None = None
-    section: float | None = SECTION  # seconds of the sections of long videos; None to process these in one piece
+    section: float | None = SECTION  # section length in seconds; None disables splitting
 
     def __post_init__(self) -> None:
         if self.section is not None and self.section < DETECTION_LEAD:
@@ -125,7 +125,7 @@ class BatchSettings:
             )  # fmt: skip
 
     def attempt(self, job: Job, on_progress: OnProgress | None = None) -> Outcome:
-        """Run a job, and return errors. Interrupts are raised, also if a library has converted them to other errors."""
+        """Run a job, and return its result or error. Interrupts propagate, even if a library wraps them."""
         try:
             return self.run(job, on_progress)
         except Exception as error:
@@ -143,7 +143,7 @@ class BatchSettings:
 def planned_sections(source: str | Path | int, settings: BatchSettings) -> Sequence[Section]:
     """The sections into which a source is divided, at multiples of `settings.section` seconds.
 
-    Returns () if it is short, cannot be read from the middle, or its sections would not fit together.
+    Returns () if it is short, is not seekable, or cannot be split seamlessly.
     """
     coverage, where, length, path = settings.preset.coverage, settings.where, settings.section, file_of(source)
     if (
@@ -151,8 +151,8 @@ def planned_sections(source: str | Path | int, settings: BatchSettings) -> Seque
         or settings.obfuscator is not None
         or settings.preview
         or (where.all_masks or where.keeps_people or where.leave_out or coverage.match_first)
-        or max(coverage.hold, coverage.look_back, coverage.keyframe_seconds) > _MEMORY
-        or (path is None or not path.is_file() or path.stat().st_size < _SMALLEST * length)
+        or max(coverage.hold, coverage.look_back, coverage.keyframe_seconds) > _MAX_CONTEXT
+        or (path is None or not path.is_file() or path.stat().st_size < _MIN_BYTE_RATE * length)
     ):
         return ()
     try:
@@ -160,10 +160,10 @@ def planned_sections(source: str | Path | int, settings: BatchSettings) -> Seque
             info, seeks = opened.info, opened.seeks
     except MotionveilError:  # reading it will report why
         return ()
-    if not seeks or info.duration is None or info.frame_rate < _SLOWEST:
+    if not seeks or info.duration is None or info.frame_rate < _MIN_FRAME_RATE:
         return ()
-    first = floor(float(info.start) / length + _LEAST) + 1
-    last = ceil(float(info.duration) / length - _LEAST)
+    first = floor(float(info.start) / length + _MIN_EDGE_LENGTH) + 1
+    last = ceil(float(info.duration) / length - _MIN_EDGE_LENGTH)
     inner = [Fraction(length) * number for number in range(first, last)]
     if not inner:
         return ()

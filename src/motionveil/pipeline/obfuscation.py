@@ -103,19 +103,25 @@ def obfuscate_video(
         preview: Also write NAME.preview.* (input, opacity and output side by side) and NAME.sheet.png. Both show the
             original, and are readable only by their owner.
         record: Also write NAME.json with settings, versions and hashes, but never the seed.
-        seed: Makes the noise reproducible, for experiments, and the file with it.
+        seed: Makes the output reproducible. For experiments only.
         section: Make only this section of the window, to be joined with the others by `join_sections`.
         on_progress: Called after each clip that is written.
         on_clip: Called with each clip that is written, and how it was made. `ops.to_host` turns its frames into arrays.
 
     Returns:
-        The paths that were written, with notices and moments of doubt.
+        The paths that were written, with notices and moments to review.
 
     Raises:
         MotionveilError: If the run is not possible; the message names the fix. Nothing is written.
 
     An interrupt stops a camera or stream, and keeps what was recorded; in all other cases nothing is written. The
     source is never modified.
+
+    Example:
+        ```
+        result = obfuscate_video("film.mp4", "veiled.mp4", hide="face")
+        fps = result.num_frames / result.seconds
+        ```
     """
     target, window, encoding = Path(target), window or Window(), encoding or Encoding()
     if overwrite:
@@ -202,7 +208,7 @@ def obfuscate_video(
                 outputs.write(beside.sheet, png, overwrite=encoding.overwrite, private=True)  # it shows the original
             if beside.record is not None:
                 digest = None
-                if section is None:  # a long file is read for its hash once, not for each section
+                if section is None:  # hash a long file once, not per section
                     digest, changed = run.source_file.digest(reopened=run.info.codec == "image")
                     run.notices.add(*filter(None, [changed]))
                 templates = [template for region in templated_in(method) for template in region.templates]

@@ -80,6 +80,11 @@ def list_people(
 
     Raises:
         MotionveilError: If the source cannot be read.
+
+    Example:
+        ```
+        times = {person.number: (person.start, person.end) for person in list_people("film.mp4")}
+        ```
     """
     found: dict[int, tuple[float, Appearance]] = {}
     encounters = Encounters()

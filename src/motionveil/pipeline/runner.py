@@ -36,6 +36,11 @@ class Window:
         image_rate: Frame rate of a folder of images.
         strict: Reject damaged or truncated sources.
         frame_rate: Frame rate of a raw stream that does not state it.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "veiled.mp4", window=Window(end=10, size=360))
+        ```
     """
 
     start: float | None = None
@@ -54,9 +59,9 @@ class Window:
 class Section:
     """A section of a video."""
 
-    start: Fraction  # seconds on the clock of the source
+    start: Fraction  # source time in seconds
     end: Fraction | None  # exclusive; None for the end of the source
-    length: float  # seconds of all sections but the first and the last, see `MotionNoise.section`
+    length: float  # nominal section length in seconds, see `MotionNoise.section`
     seed: int = field(repr=False)  # determines the noise of all sections
 
     def context(self, window: Window) -> Window:
@@ -75,14 +80,16 @@ class Section:
             inside = [index for index, time in enumerate(clip.obfuscated.pts) if time in self]
             if inside:
                 part = slice(inside[0], inside[-1] + 1)
-                yield Explained(_part(clip.original, part), clip.filling[part], _part(clip.obfuscated, part))
+                yield Explained(
+                    _slice_clip(clip.original, part), clip.filling[part], _slice_clip(clip.obfuscated, part)
+                )
                 is_empty = False
         if is_empty:
             raise NoFramesError(f"there is no frame from {float(self.start):g} s on: choose another part")
 
 
-def _part(clip: Clip, part: slice) -> Clip:
-    """Some frames of a clip."""
+def _slice_clip(clip: Clip, part: slice) -> Clip:
+    """Select a subset of a clip's frames."""
     by_frame: dict[str, Any] = {key: value for key, value in vars(clip).items() if key != "start" and value is not None}
     return Clip(start=clip.start + part.start, **{key: value[part] for key, value in by_frame.items()})
 

@@ -72,7 +72,7 @@ class RayTasks:
         if address == "local":
             place = {"num_cpus": max(cores(), count or 1), "include_dashboard": False}
         try:
-            with restored_signal_handlers():  # those of Ray end the process without any clean-up
+            with restored_signal_handlers():  # Ray's handlers end the process without any clean-up
                 self._ray.init(**place, logging_level=logging.ERROR, log_to_driver=False)
         except Exception as error:  # Ray has no specific class
             problem, remedy = "Ray does not start on this machine", "use --jobs without --cluster"
@@ -84,7 +84,7 @@ class RayTasks:
         machines = self._cores_of_machines() or [1]
         self._cores = 1 if count is None else max(1, min(*machines, sum(machines) // count))
         self._task = self._ray.remote(num_cpus=self._cores, max_retries=0)(run_task)
-        # With the templates of this machine.
+        # Send the driver's templates to the workers.
         self._settings = self._ray.put(replace(settings, library=settings.library or default_library()))
 
     def _cores_of_machines(self) -> list[int]:
@@ -97,7 +97,7 @@ class RayTasks:
         return self._count or max(1, sum(number // self._cores for number in self._cores_of_machines()))
 
     def submit(self, job: Job, on_progress: OnProgress) -> Future[Outcome]:
-        """See `Processes`."""
+        """Submit a job to the cluster. `on_progress` is ignored."""
         # Ray resolves references in arguments for each job, but not those in a list: the worker fetches them once.
         outcome: Future[Outcome] = self._task.remote([self._settings], self._cores, Path.cwd(), job).future()
         return outcome
@@ -107,11 +107,11 @@ class RayTasks:
         self._ray.shutdown()
 
 
-_received: dict[Any, BatchSettings] = {}  # in a worker of Ray: the settings of the last batch, with loaded networks
+_received: dict[Any, BatchSettings] = {}  # in a Ray worker: the settings of the last batch, with loaded networks
 
 
 def run_task(settings: Sequence[Any], threads: int, folder: Path, job: Job) -> Outcome:
-    """Run a job in a worker of Ray."""
+    """Run a job in a Ray worker."""
     (reference,) = settings
     if reference not in _received:
         os.environ[THREADS] = str(threads)

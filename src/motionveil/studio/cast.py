@@ -24,14 +24,14 @@ from ..regions import Where
 from .workspace import Film
 
 _KNOWN, _LIST = "known.npz", "people.json"
-_HEIGHT, _LEAST = 160, 8  # maximum height and minimum short side in pixels of the pictures of people
-_SHOULDERS = 0.6  # half the width of these pictures, relative to the torso
-_AROUND = Fraction(1, 2)  # seconds before and after a moment in which a person is looked for at the same position
+_MAX_HEIGHT, _MIN_SIDE = 160, 8  # portrait size limits in pixels
+_SHOULDERS = 0.6  # half the width of a portrait, relative to the torso
+_SEARCH_WINDOW = Fraction(1, 2)  # seconds to search for a person before and after a moment
 
 
 @dataclass(frozen=True, eq=False)
 class Cast:
-    """The people in a video: where they are, and by number who they are, without pictures."""
+    """The people in a video: their tracks, and an `Appearance` (without picture) per person number."""
 
     known: KnownPeople
     people: Mapping[int, Appearance]
@@ -63,7 +63,7 @@ class Cast:
         corners = np.array([left, top, left + width, top + height], np.float32)
         shown = self.within(where, time, time).keep_people
         best, found = (False, 0.0), None
-        for _, people in self.known.between(time - _AROUND, time + _AROUND):
+        for _, people in self.known.between(time - _SEARCH_WINDOW, time + _SEARCH_WINDOW):
             for person in people:
                 share = float(overlap(corners, box_of(person.joints)[None])[0])
                 if share > 0 and (person.number not in shown, share) > best:
@@ -81,13 +81,13 @@ class Cast:
 
 
 def known_people(folder: Path, *, still: bool = False) -> KnownPeople:
-    """The people in a folder. If there are none, they are found when the video is processed."""
+    """Load saved tracks from a folder. If there are none, they are computed during processing."""
     path = folder / _KNOWN
     return KnownPeople.load(path) if path.is_file() else KnownPeople(still=still)
 
 
 def keep_people(folder: Path, known: KnownPeople) -> None:
-    """Write the people that were found while a video was processed to a folder."""
+    """Save the tracks from a run to a folder."""
     if known.is_complete and not (folder / _KNOWN).is_file():
         known.save(folder / _KNOWN)
 
@@ -109,7 +109,7 @@ def keep_cast(folder: Path, known: KnownPeople, people: Sequence[Appearance]) ->
 
 @lru_cache(2)
 def read_cast(folder: Path) -> Cast:
-    """The people in a folder, as far as they are known."""
+    """Load the cast from a folder; empty if nothing has been saved yet."""
     people, path = {}, folder / _LIST
     for record in json.loads(read_small_text(path)) if path.is_file() else ():
         met = {int(number): time for number, time in record["met"].items()}
@@ -126,5 +126,5 @@ def _portrait(person: Appearance, known: KnownPeople) -> UInt8Array:
         x, y = (head_of(joints) - person.box[:2]).tolist()
         left, top = max(0, round(x - half)), max(0, round(y - 0.8 * half))
         found = picture[top : top + round(2 * half), left : left + round(2 * half)]
-        picture = found if min(found.shape[:2]) >= _LEAST else picture
-    return drawing.thumbnail(picture, min(_HEIGHT, picture.shape[0]))
+        picture = found if min(found.shape[:2]) >= _MIN_SIDE else picture
+    return drawing.thumbnail(picture, min(_MAX_HEIGHT, picture.shape[0]))

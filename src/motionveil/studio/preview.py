@@ -1,4 +1,4 @@
-"""Previews of single frames, fast enough to adjust settings interactively, and what clicks on them select."""
+"""Interactive single-frame previews, and hit testing for clicks on them."""
 
 import threading
 from collections import deque
@@ -31,24 +31,24 @@ from ..video import open_source, read_picture
 from .cast import Cast, read_cast
 from .workspace import Film, Moment, Project, Workspace
 
-_BEFORE = 1  # earlier frames that are processed too, for motion
-_LONGEST = 1600  # pixels of the long side of pictures
-_FOUND = 0.3  # opacity of a detection
-_MATCHES = 0.5  # saliency of a match
+_CONTEXT_FRAMES = 1  # earlier frames that are processed too, for motion
+_MAX_SIDE = 1600  # pixels of the long side of pictures
+_MIN_OPACITY = 0.3  # opacity of a detection
+_MIN_SALIENCY = 0.5  # saliency of a match
 
 # A person who was missed:
 _FAINT = (0.22, 0.17)  # thresholds for faint detections; the first one with a region at the point is used
 _HEIGHTS = (0.03, 0.9)  # minimum and maximum height, relative to the frame
-_USUAL = (0.14, 0.36)  # width and height without any detection, relative to the height of the frame
-_ROOM = 0.12  # margin on each side, relative to the person
+_DEFAULT_SIZE = (0.14, 0.36)  # width and height without any detection, relative to the height of the frame
+_MARGIN = 0.12  # margin on each side, relative to the person
 
 # A false detection:
 _STEP, _STEPS = 0.5, 12  # seconds and number of steps to go back to the first detection
-_SAME = (0.4, 2.5)  # area of an earlier detection of the same object, relative to the one at the click
+_AREA_RATIOS = (0.4, 2.5)  # area of an earlier detection of the same object, relative to the one at the click
 
 
 class Previewer:
-    """Processes single frames of projects, one at a time. Networks are loaded once. Thread-safe."""
+    """Renders previews, one at a time. Networks are loaded once. Thread-safe."""
 
     def __init__(self, workspace: Workspace) -> None:
         self._workspace = workspace
@@ -58,7 +58,7 @@ class Previewer:
         self._preview = lru_cache(4)(self._create_preview)
 
     def picture(self, project: Project, time: float, view: str, name: str = "") -> bytes:
-        """The frame that is displayed at a time, as JPEG.
+        """The frame at the given time, as JPEG.
 
         view: 'original'; 'hidden' marks what is hidden; 'result'; or 'matches' marks those of the template `name`.
         Until the people in the video are known, everybody is hidden.
@@ -86,7 +86,7 @@ class Previewer:
             image, extractor = self._frame_and_extractor(project, time)
             origin = f"{project.film.name} at {x:g},{y:g}, {time:g} s"
             template = make_template(name, image, Point(x, y), extractor, origin=origin)
-            share = float((saliency_maps(image, [template], extractor)[0] >= _MATCHES).mean())
+            share = float((saliency_maps(image, [template], extractor)[0] >= _MIN_SALIENCY).mean())
         known = project.settings.library().made_with(extractor.fingerprint)
         others = [(float(each.vector @ template.vector), each.name) for each in known if each.name != name]
         return ClickedTemplate.of(template, x, y, time), share, max(others)[1] if others else None
@@ -100,7 +100,7 @@ class Previewer:
             return missed_person(image, Point(x, y), extractor)
 
     def false_detection(self, project: Project, x: float, y: float, time: float) -> Pick:
-        """Follow a false detection back to the time of the first one, see `false_detection`."""
+        """Follow a false detection back to its first appearance, see `false_detection`."""
         return false_detection(self._workspace.source(project), x, y, time, partial(self._detected_at, project))
 
     def _detected_at(self, project: Project, x: float, y: float, time: float) -> Mask | None:
@@ -111,7 +111,7 @@ class Previewer:
         with self._lock:
             source = self._workspace.source(project)
             found = self._obfuscated(source, self._clips(source, project.film, time), settings)
-            return _piece_at(ops.to_host(found.opacity[-1]) > _FOUND, x, y)
+            return _component_at(ops.to_host(found.opacity[-1]) > _MIN_OPACITY, x, y)
 
     def moment(self, project: Project, result: Path, moment: Moment) -> bytes:
         """The surroundings of a moment to review as JPEG: original and result side by side."""
@@ -124,10 +124,10 @@ class Previewer:
                     pictures.append(read_picture(path, time=moment.time))
         pictures[0] = pictures[0].copy()
         drawing.outline(pictures[0], moment.box)
-        return as_jpeg(drawing.side_by_side([drawing.thumbnail(_around(each, moment), 150) for each in pictures]))
+        return as_jpeg(drawing.side_by_side([drawing.thumbnail(_crop_around(each, moment), 150) for each in pictures]))
 
     def _frame_and_extractor(self, project: Project, time: float) -> tuple[UInt8Array, FeatureExtractor]:
-        """The frame that is displayed at a time, and the feature extractor for it."""
+        """The frame at the given time, and the feature extractor for it."""
         source = self._workspace.source(project)
         last = self._clips(source, project.film, time)[-1]
         networks = self._networks_for(project.settings, (source, last.pts[-1]))
@@ -172,25 +172,25 @@ def _networks_of(preset: str, smallest_person: float | None) -> RememberingNetwo
 
 
 def _clips_until(path: Path, film: Film, time: float) -> tuple[Clip, ...]:
-    """The frame that is displayed at a time, after the one before it. Each is a clip."""
+    """The previous frame and the frame at the given time, as one clip each."""
     if film.is_image:
         with open_source(path) as source:
             return tuple(source)
     step = 1 / film.frame_rate
     # There may be long gaps between frames, or before the first one.
-    for begin in (max(0.0, time - (_BEFORE + 1.5) * step), 0.0):
+    for begin in (max(0.0, time - (_CONTEXT_FRAMES + 1.5) * step), 0.0):
         with (
             suppress(InputError),
             open_source(path, start=begin or None, end=time + step / 2, clip_length=1) as source,
         ):
-            if last := deque(source, maxlen=_BEFORE + 1):
+            if last := deque(source, maxlen=_CONTEXT_FRAMES + 1):
                 return tuple(replace(clip, start=index) for index, clip in enumerate(last))
     with open_source(path, clip_length=1) as source:
         return (next(iter(source)),)
 
 
 def _settings_at(settings: Settings, first: Fraction, last: Fraction) -> Settings:
-    """Settings without the areas and false detections of other times."""
+    """Settings with only the areas and false detections that are active at this time."""
     areas = tuple(
         area
         for area in settings.areas
@@ -205,12 +205,12 @@ def _settings_at(settings: Settings, first: Fraction, last: Fraction) -> Setting
 def as_jpeg(picture: UInt8Array) -> bytes:
     """Encode a picture as JPEG, reduced to the size of a screen."""
     longest = max(picture.shape[:2])
-    if longest > _LONGEST:
-        picture = drawing.thumbnail(picture, max(1, round(picture.shape[0] * _LONGEST / longest)))
+    if longest > _MAX_SIDE:
+        picture = drawing.thumbnail(picture, max(1, round(picture.shape[0] * _MAX_SIDE / longest)))
     return drawing.encode_image(picture, ".jpg")
 
 
-def _around(picture: UInt8Array, moment: Moment) -> UInt8Array:
+def _crop_around(picture: UInt8Array, moment: Moment) -> UInt8Array:
     """Crop a box with its surroundings, if possible with an aspect ratio of 4:3."""
     rows, columns = picture.shape[:2]
     left, top, width, height = moment.box
@@ -221,7 +221,7 @@ def _around(picture: UInt8Array, moment: Moment) -> UInt8Array:
     return picture[first_row : first_row + high, first_column : first_column + wide]
 
 
-def _piece_at(mask: Mask, x: float, y: float) -> Mask | None:
+def _component_at(mask: Mask, x: float, y: float) -> Mask | None:
     """The connected part of a mask (H, W) at a point; None if there is none."""
     _, pieces = ops.pieces(mask)
     row, column = (min(max(0, round(at)), side - 1) for at, side in zip((y, x), pieces.shape, strict=True))
@@ -249,15 +249,15 @@ def missed_person(
     closer = extractor.in_detail(height, width) if isinstance(extractor, Detailed) else None
     templates = built_in_library().made_with(extractor.fingerprint).select("person")
     saliency = saliency_maps(image, templates, closer or extractor).max(axis=0)
-    wide, high = (share * height for share in _USUAL)
+    wide, high = (share * height for share in _DEFAULT_SIZE)
     left, top, outline = point.x - wide / 2, point.y - high / 2, None
     for least in _FAINT:
-        mask = _piece_at(saliency > least, *point)
+        mask = _component_at(saliency > least, *point)
         if mask is None:
             continue
         x, y, columns, rows = _box_of(mask)
         if _HEIGHTS[0] * height <= rows <= _HEIGHTS[1] * height and columns <= 0.6 * width:
-            room = _ROOM * max(columns, rows)
+            room = _MARGIN * max(columns, rows)
             left, top, wide, high = x - room, y - room, columns + 2 * room, rows + 2 * room
             outline = mask.astype(np.float32)
             break
@@ -269,7 +269,7 @@ def missed_person(
 def false_detection(
     path: Path, x: float, y: float, time: float, detected_at: Callable[[float, float, float], Mask | None]
 ) -> Pick:
-    """Follow a false detection at a point back to the time of the first one.
+    """Follow a false detection at a point back to its first appearance.
 
     detected_at: returns the detection at (x, y, time) as a mask (H, W), or None.
     """
@@ -288,7 +288,7 @@ def false_detection(
         x0, y0, x1, y1 = way.at(earlier).box()
         place = x0 + (x - left) / width * (x1 - x0), y0 + (y - top) / height * (y1 - y0)
         before = detected_at(*place, earlier)
-        if before is None or not _SAME[0] * area <= int(before.sum()) <= _SAME[1] * area:
+        if before is None or not _AREA_RATIOS[0] * area <= int(before.sum()) <= _AREA_RATIOS[1] * area:
             break
         best = Pick(round(place[0], 1), round(place[1], 1), earlier)
     return best

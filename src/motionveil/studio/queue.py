@@ -1,4 +1,4 @@
-"""The tasks of the studio that take long. They run one after the other, each in a process of its own."""
+"""The studio's background tasks. They run one at a time, each in its own process."""
 
 import logging
 import secrets
@@ -25,7 +25,7 @@ from .workspace import Film, FilmRun, MissingError, Moment, Project, RunAudit, W
 
 _log = logging.getLogger(__name__)
 Box = tuple[int, int, int, int]  # left, top, width, height
-AUDIT = "audit"  # the folder of an audit report, in that of its run
+AUDIT = "audit"  # subfolder of a run that holds its audit report
 _TIMEOUT = 15.0  # seconds to wait for the end of a cancelled task, which is killed earlier
 
 
@@ -41,7 +41,7 @@ class Task(NamedTuple):
 
 
 class Queue:
-    """Runs tasks in a thread. Tasks that were interrupted by the end of a studio start again with the next one.
+    """Runs tasks in a thread. Tasks interrupted by a shutdown restart on the next launch.
 
     Attributes:
         progress: The running task with `done`, `total` (frames), `left` (estimated seconds), `fps`, and the `step` of
@@ -86,7 +86,7 @@ class Queue:
             self._add(Task("audit", project_id, run_id))
 
     def find_people(self, project_id: str) -> None:
-        """Find the people in a video, unless they are known, before those of other videos."""
+        """Queue person detection for a video ahead of other videos, unless it is already done."""
         task = Task("people", project_id)
         with self._changed:
             if self._workspace.find(project_id).people == "found" or task == self._running:
@@ -199,7 +199,7 @@ class Queue:
                 self._record(task, "cancelled")
             elif self._interrupted == "postponed":
                 self._waiting.append(task)
-            if self._interrupted:  # after the end of this studio, the next one starts it again
+            if self._interrupted:  # after a shutdown, the task restarts on the next launch
                 return
             error = MotionveilError(f"{error}; try again")
         elif not isinstance(error, MotionveilError):
@@ -235,7 +235,7 @@ def create_video(
 ) -> dict[str, Any]:
     """Create the result of a run. Returns the fields of `FilmRun` that describe it.
 
-    people: the folder of the people in the video, who are found if they are not known.
+    people: folder of saved tracks, which are computed if missing.
     """
     settings, known = run.settings, known_people(people, still=film.is_image)
     result = obfuscate_video(
@@ -246,7 +246,7 @@ def create_video(
         preset=settings.make_preset(),
         encoding=settings.encoding(),
         preview=run.with_preview,
-        overwrite=True,  # a process whose studio was killed may have finished it
+        overwrite=True,  # an orphaned worker may have finished the file
         record=True,
         seed=settings.seed,
         people=known,
@@ -265,7 +265,7 @@ def play_section(
 ) -> None:  # fmt: skip
     """Create a few seconds of the result, like a section of a long video.
 
-    people: the folder of the people in the video; None if they are not known.
+    people: folder of saved tracks, if any.
     """
     seed = secrets.randbits(63) if settings.seed is None else settings.seed
     section = Section(Fraction(start), Fraction(end), SECTION, seed)
@@ -320,7 +320,7 @@ def moments_of(doubts: Sequence[Doubt], cast: Cast, settings: Settings) -> list[
         if doubt.message is None and doubt not in of_areas and cast.person_in(doubt.box, doubt.time, where)[1]:
             continue
         for index, (time, box) in enumerate(found):
-            if time == doubt.time and (both := _around(box, doubt.box)) is not None:
+            if time == doubt.time and (both := _merge_boxes(box, doubt.box)) is not None:
                 found[index] = time, both
                 break
         else:
@@ -328,8 +328,8 @@ def moments_of(doubts: Sequence[Doubt], cast: Cast, settings: Settings) -> list[
     return [Moment(float(time), box, cast.person_in(box, time, where)[0]) for time, box in found]
 
 
-def _around(one: Box, other: Box) -> Box | None:
-    """The box around two boxes that overlap; None for others."""
+def _merge_boxes(one: Box, other: Box) -> Box | None:
+    """The bounding box of two boxes, or None if they do not overlap."""
     left, top = min(one[0], other[0]), min(one[1], other[1])
     width = max(one[0] + one[2], other[0] + other[2]) - left
     height = max(one[1] + one[3], other[1] + other[3]) - top

@@ -89,7 +89,7 @@ class Decoder:
 
     @property
     def is_raw(self) -> bool:
-        """Whether frames are counted: in an elementary stream without timestamps, or with absurd ones."""
+        """Whether timestamps are missing or invalid, so that times are derived from frame numbers."""
         return bool(self.container.format.flags & _NO_TIMESTAMPS) or self.has_invalid_index
 
     @property
@@ -147,13 +147,13 @@ class Decoder:
         return self.frames()
 
     def frames(self, packets: Iterator[Packet] | None = None) -> Iterator[av.VideoFrame]:
-        """Yield frames in display order, of these packets or all.
+        """Decode the given packets (default: all), and yield frames in display order.
 
         After damage, frames are dropped up to the next one that decodes independently, see `resumed`.
         """
         damage = Damage(self.resumed)
         # None marks the end of the stream and flushes the decoder.
-        for packet, *following in _with_following(chain(packets or self._video_packets(), [None])):
+        for packet, *following in _with_lookahead(chain(packets or self._video_packets(), [None])):
             # Errors are normal in live streams, and before the first frame: recordings may begin anywhere.
             matters = self.frames_read > 0 and not self.location.is_live
             damage.is_active |= matters and self._lost_packets
@@ -320,7 +320,7 @@ def _hidden_margins(stream: VideoStream) -> tuple[int, int, int, int]:
     return cast(tuple[int, int, int, int], tuple(map(int, found.groups()))) if found else NO_MARGINS
 
 
-def _with_following(packets: Iterator[Packet | None]) -> Iterator[tuple[Packet | None, ...]]:
+def _with_lookahead(packets: Iterator[Packet | None]) -> Iterator[tuple[Packet | None, ...]]:
     """Yield each packet with the next two, because parsers report damage up to two packets early."""
     waiting: deque[Packet | None] = deque(maxlen=3)
     for packet in chain(packets, [None, None]):

@@ -40,6 +40,11 @@ class Encoding:
 
     Raises:
         OptionError: For an unknown codec, or a value outside its scale.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "veiled.mp4", encoding=Encoding(codec="h264", quality=18))
+        ```
     """
 
     codec: str | None = None

@@ -80,6 +80,11 @@ def read_picture(source: str | Path, *, time: float = 0.0) -> UInt8Array:
     """One upright frame, (H, W, 3) uint8 RGB: an image, or the first frame of a video at or after `time` seconds.
 
     Raises InputError if there is no such frame. source: anything that `open_source` reads.
+
+    Example:
+        ```
+        frame = read_picture("film.mp4", time=0.5)
+        ```
     """
     with open_source(source, start=time or None, clip_length=1) as opened:
         for clip in opened:
@@ -92,6 +97,12 @@ def probe(source: str | Path | int) -> VideoInfo:
     """Size, frame rate and other properties of a source. Decodes only the first frame.
 
     Raises InputError if the source is missing or contains no video.
+
+    Example:
+        ```
+        info = probe("film.mp4")
+        width, height, fps = info.width, info.height, float(info.frame_rate)
+        ```
     """
     with open_source(source) as opened:
         return opened.info

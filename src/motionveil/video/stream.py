@@ -40,7 +40,7 @@ class StreamSource(Source):
     """Frames of a container or a device.
 
     Times are those of the container. They count from the first frame if the clock may start anywhere (MPEG transport
-    streams, live sources), or if only decoding times are stored (AVI). Jumps of such a clock are closed. Damaged frames
+    streams, live sources), or if only decoding times are stored (AVI). Discontinuities are removed. Damaged frames
     are replaced by the last intact one. Frames whose size differs from the first are letterboxed.
     """
 
@@ -52,7 +52,7 @@ class StreamSource(Source):
         try:
             if options.frame_rate is not None and not self._unread.is_raw:
                 raise OptionError(f"{self.name} stores its own timestamps: omit `frame_rate`")
-            first, self._rest = _split(self._unread.frames())
+            first, self._rest = _peek(self._unread.frames())
             if first is None and is_scrambled(location):
                 raise InputError(encrypted_message(self.name))
             if first is None:
@@ -201,7 +201,7 @@ class StreamSource(Source):
             decoder.close()
             decoder = Decoder(self._location)
         for step in steps:
-            first, found = _split(decoder.seek(Fraction(self.options.start) - step))
+            first, found = _peek(decoder.seek(Fraction(self.options.start) - step))
             if first is not None and self.options.is_before(decoder.clock()(first)):
                 return decoder, found
         decoder.close()
@@ -224,7 +224,7 @@ class StreamSource(Source):
         missing, messages = [], list[tuple[str, type[Warning]]]()
         if damage:
             times = [f"from {float(first):.2f} s to {float(last):.2f} s" for first, last in damage]
-            missing.append(f"is damaged: the last intact frame is repeated {_some(times)}")
+            missing.append(f"is damaged: the last intact frame is repeated {_abbreviate(times)}")
         if shortfall is not None:
             total = f" of {decoder.stream.frames}" if decoder.stream.frames else ""
             count = "it" if self.options.is_windowed else f"{decoder.frames_read}{total} frames"
@@ -235,11 +235,11 @@ class StreamSource(Source):
             raise TruncatedError(f"{description}; get a complete copy or omit `strict`")
         jumps = [time - (decoder.origin or 0) for time in decoder.timeline.discontinuities] if decoder.timeline else []
         if jumps := jumps[:1] + [time for before, time in pairwise(jumps) if abs(time - before) > 1]:
-            at = _some([f"{float(time):.2f} s" for time in jumps])
+            at = _abbreviate([f"{float(time):.2f} s" for time in jumps])
             text = f"{self.name} consists of several recordings, or its clock jumps, at {at}: gaps are closed"
             messages.append((text, SourceWarning))
         if shapes:
-            sizes = _some([f"{wide}x{high} from {float(time):.2f} s" for (wide, high), time in shapes.items()])
+            sizes = _abbreviate([f"{wide}x{high} from {float(time):.2f} s" for (wide, high), time in shapes.items()])
             own = f"{self._size[0]}x{self._size[1]}"
             text = f"{self.name} changes its size ({sizes}): those frames are letterboxed to {own}"
             messages.append((text, SourceWarning))
@@ -263,7 +263,7 @@ class StreamSource(Source):
 
 def _geometry(decoder: Decoder, frame: av.VideoFrame) -> tuple[tuple[bool, bool, bool], Size, Fraction]:
     """The orientation of a frame, and its size and pixel aspect ratio when it is cropped and upright."""
-    # The first matrix is that of the container, which has priority over that of the stream, as in players.
+    # The container's matrix comes first and overrides the stream's, as in players.
     matrix = next((data for data in side_data(frame)[:] if data.type.name == "DISPLAYMATRIX"), None)
     turn = (False, False, False) if matrix is None else orientation(np.frombuffer(bytes(matrix), np.int32).tolist())
     left, right, top, bottom = decoder.margins
@@ -284,11 +284,11 @@ def _letterboxed(frame: Pixels, size: Size, aspect: Fraction) -> Pixels:
     return cast(Pixels, canvas)
 
 
-def _some(texts: Sequence[str]) -> str:
+def _abbreviate(texts: Sequence[str]) -> str:
     return ", ".join(texts[:3]) + (f" and {len(texts) - 3} more times" if len(texts) > 3 else "")
 
 
-def _split(frames: Iterator[av.VideoFrame]) -> tuple[av.VideoFrame | None, Iterator[av.VideoFrame]]:
+def _peek(frames: Iterator[av.VideoFrame]) -> tuple[av.VideoFrame | None, Iterator[av.VideoFrame]]:
     """Return the first frame, and an iterator over all frames."""
     first = next(frames, None)
     return first, frames if first is None else chain([first], frames)

@@ -79,7 +79,7 @@ class Target:
         return is_picture or CODECS[choose(self.path, encoding)[0]].pixel_formats[0] != "yuv420p"
 
     def check(self, sources: Iterable[str | Path | int], overwrite: bool) -> None:
-        """See `check_target`."""
+        """Raise OutputError if the target is not writable, is a source, or exists without `overwrite`."""
         exists = self.path.exists()
         for path in (Path(source) for source in sources if not isinstance(source, int)):
             # A folder of images may also be given by one of them or by a pattern.
@@ -111,7 +111,7 @@ def check_target(target: str | Path, sources: Iterable[str | Path | int], overwr
 
     Raises:
         OutputError: If the target exists and ``overwrite`` is false, is one of the sources (also through a link, and
-            even with ``overwrite``), is a folder that contains other files than images, or is not writable.
+            even with ``overwrite``), is a folder that contains non-image files, or is not writable.
     """
     Target.parse(target).check(sources, overwrite)
 
@@ -268,7 +268,7 @@ class VideoWriter:
         return self._temporary
 
     def commit(self) -> None:
-        """Complete the file and move it to the target, as the end of the ``with`` block does. Can be repeated."""
+        """Complete the file and move it to the target, as the end of the ``with`` block does. Idempotent."""
         self.finish()
         if not self._committed:
             with _as_output_errors(self._target.path):
@@ -303,7 +303,7 @@ class _ImageWriter:
     _count: int = 0
 
     def write(self, frame: UInt8Array, time: Fraction) -> None:
-        """Write a frame, (H, W, 3) uint8 RGB. Images have no times."""
+        """Write a frame, (H, W, 3) uint8 RGB. The timestamp is ignored."""
         path = self.path if self.pattern is None else self.path / numbered_name(self.pattern, self._count)
         if self.pattern is None and self._count:
             raise OutputError("a still image holds one frame: name a video file, a folder, or a pattern like %06d.png")
@@ -319,7 +319,7 @@ class _ImageWriter:
         if self.suffix in (".png", ".tif", ".tiff") and self.tags is None:  # OpenCV is faster
             order = cv2.COLOR_RGB2BGR if pixels.shape[2] == 3 else cv2.COLOR_RGBA2BGRA
             return cv2.imencode(self.suffix, cv2.cvtColor(pixels, order))[1].tobytes()
-        # Except for further images, MPO is JPEG.
+        # MPO is JPEG with extra images.
         kind = "JPEG" if self.suffix == ".mpo" else Image.registered_extensions()[self.suffix]
         options: dict[str, Any] = {"quality": self.quality, "speed": 10}  # speed: of AVIF
         if self.tags is not None:

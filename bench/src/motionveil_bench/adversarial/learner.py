@@ -30,7 +30,7 @@ VERSION = 2  # increase this if the same settings would give a different result
 
 @dataclass(frozen=True)
 class Instance:
-    """One training: name of the obfuscator, seed, and fold (modulo the number of folds of each task)."""
+    """One training run: name of the obfuscator, seed, and fold (modulo the number of folds of each task)."""
 
     name: str
     seed: int
@@ -59,7 +59,7 @@ class Learner:
         weights_digest: Digests of their contents; None for a network with random initialisation.
         actions: The clips.
         others: Clips for attributes from other datasets.
-        records: Everything that trainings depend on, once known.
+        records: Cached inputs of each training run.
     """
 
     settings: Mapping[str, Learning]
@@ -91,8 +91,8 @@ class Learner:
         return settings.utility, replace(network, num_frames=settings.num_frames or network.num_frames), sampling
 
     def learn(self, instance: Instance, tell: Callable[[LearningProgress], None] | None = None) -> Learned:
-        """Train it unless that is done. Raises the errors of `check` and `learning.learn`."""
-        parts, data = self._ready(instance)
+        """Train the obfuscator if needed. Raises the errors of `check` and `learning.learn`."""
+        parts, data = self._set_up(instance)
         settings, attribute = self.settings[instance.name], self._attribute(instance)
         _, network, sampling = self.utility(instance)
         about = {
@@ -107,7 +107,7 @@ class Learner:
         )  # fmt: skip
 
     def seconds(self, instance: Instance) -> float:
-        """Return the approximate duration of `learn`, from two clips; on a processor, from smaller frames."""
+        """Estimate the duration of `learn` by timing two clips (downscaled on a CPU)."""
         settings = self.settings[instance.name]
         name, network, sampling = self.utility(instance)
         size = network.size
@@ -115,7 +115,7 @@ class Learner:
             size = max(size_for_timing(each, size) for each in (name, *settings.budgets))
         few, small = replace(settings, batch_size=2), replace(sampling, size=size)
         timed = replace(self, settings={instance.name: few}, sampling=lambda _: small, records={})
-        return seconds_to_learn(*timed._ready(instance), few) * (network.size / size) ** 2 * settings.batch_size / 2
+        return seconds_to_learn(*timed._set_up(instance), few) * (network.size / size) ** 2 * settings.batch_size / 2
 
     def check(self, instance: Instance) -> None:
         """Raise OptionError for settings that do not suit the data, WeightsError for weights that do not fit."""
@@ -132,7 +132,7 @@ class Learner:
         if DEGRADATIONS[degradation].needs_previous and any(is_photograph(each.source) for each in split.train):
             raise OptionError(f"{name} shows what has changed between frames, of which photographs have nothing")
 
-    def _ready(self, instance: Instance) -> tuple[Parts, Data]:
+    def _set_up(self, instance: Instance) -> tuple[Parts, Data]:
         """Return untrained networks and their training clips."""
         self.check(instance)
         settings, device = self.settings[instance.name], make_fabric().device
@@ -161,10 +161,10 @@ class Learner:
         num_classes = len(attribute.task.classes) if labelled else 0
         parts = Parts(degradation, utility, settings, num_classes, instance.seed, device, network.size, self.weights)
         lengths = {budget_frames if labelled else max(1, budget_frames // 2), *([network.num_frames] * apart)}
-        _try(name, utility, network.num_frames, size)
+        _dry_run(name, utility, network.num_frames, size)
         for number, budget in enumerate(parts.budgets):
             for length in lengths:
-                _try(settings.budget_name(number), budget, length, size)
+                _dry_run(settings.budget_name(number), budget, length, size)
         return parts, data
 
     def _attribute(self, instance: Instance) -> _Labelled:
@@ -215,7 +215,7 @@ def unnormalised(network: Network, num_frames: int, size: int) -> Network:
 
 
 @torch.no_grad()
-def _try(name: str, network: Recogniser, num_frames: int, size: int) -> None:
+def _dry_run(name: str, network: Recogniser, num_frames: int, size: int) -> None:
     """Run a network on an empty clip. Raises OptionError early if it does not support such clips."""
     try:
         network(torch.zeros(1, 3, num_frames, size, size, device=next(network.parameters()).device))

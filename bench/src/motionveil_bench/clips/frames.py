@@ -59,7 +59,7 @@ def _colours() -> UInt8Array:
 
 class FrameStore:
     """Decoded clips. The first access to a clip decodes its source once and writes all expected clips of it; later
-    accesses, also from other processes and in later runs, read them from there. They lie in the folder `decoded` next
+    accesses, also from other processes and in later runs, read them from there. They are in the folder `decoded` next
     to the obfuscated copies, which may be deleted at any time.
 
     Args:
@@ -80,7 +80,7 @@ class FrameStore:
         self._kept: OrderedDict[Path, Any] = OrderedDict()
 
     def expect(self, records: Iterable[Record]) -> None:
-        """Announce clips, so that clips of the same source are decoded together."""
+        """Register clips in advance, so that clips of the same source are decoded together."""
         for record in records:
             self._expected.setdefault(record.source, set()).add((record.start, record.stop))
 
@@ -107,7 +107,7 @@ class FrameStore:
         return self._get(record, obfuscator, f"{look.fit}{look.size}-flow{hash_of(repr(self._flow))}", parts)
 
     def features(self, record: Record, obfuscator: str, seen: str, compute: Callable[[], Float32Array]) -> Float32Array:
-        """Return the output of a network for a clip, computed once. seen: all that it depends on beside the clip."""
+        """Return the output of a network for a clip, computed once. seen: the rest of the cache key."""
         _, folder = self._places(record.source, obfuscator)
         path = folder / f"features-{hash_of([seen, record.start, record.stop])}.npy"
         if not path.exists() and path not in self._kept and self._may_write():
@@ -166,14 +166,14 @@ class FrameStore:
             spans = sorted(self._expected.get(record.source, set()) | {own}, key=str)
             try:
                 folder.mkdir(parents=True, exist_ok=True)
-                with FileLock(folder / f".{kind}.lock"):  # another process may have it in progress, or finished
+                with FileLock(folder / f".{kind}.lock"):  # another process may be writing the same files
                     missing = {span: place(span) for span in spans if not place(span).exists()}
                     if own in missing:
                         write_clips(missing, parts(path, list(missing)))
             except OSError as error:
                 self._stay_in_memory(f"{folder} cannot be written ({error.strerror})")
         if place(own).exists():
-            # Memory-mapped: several processes may read a clip, and it is in memory once.
+            # Memory-mapped: several processes may read a clip, and share one copy.
             frames = np.asarray(np.load(place(own), mmap_mode="r"))
         else:
             frames = self._keep(place(own), lambda: np.concatenate([part for _, part in parts(path, [own])] or [_NONE]))
@@ -227,13 +227,13 @@ def _decoded(path: Path, spans: Sequence[Span], size: int | tuple[int, int]) -> 
 def write_clips(places: Mapping[Span, Path], parts: Parts) -> None:
     """Write clips of one source as ``.npy`` files, part by part, so that memory never holds all of them.
 
-    They appear complete or not at all. Raises OSError if they cannot be written.
+    The files are written atomically. Raises OSError if they cannot be written.
     """
     with ExitStack() as stack:
         files = {span: stack.enter_context(_hidden_file(place)) for span, place in places.items()}
         shapes = dict.fromkeys(places, _NONE.shape)
 
-        def write_heading(span: Span) -> None:
+        def write_header(span: Span) -> None:
             # NumPy reserves space in the header for the number of frames to grow, so its length does not change.
             heading = {"descr": "|u1", "fortran_order": False, "shape": shapes[span]}
             np.lib.format.write_array_header_1_0(files[span], heading)
@@ -241,12 +241,12 @@ def write_clips(places: Mapping[Span, Path], parts: Parts) -> None:
         for span, frames in parts:
             if not shapes[span][0]:
                 shapes[span] = (0, *frames.shape[1:])
-                write_heading(span)
+                write_header(span)
             files[span].write(np.ascontiguousarray(frames).data)
             shapes[span] = (shapes[span][0] + len(frames), *shapes[span][1:])
         for span, file in files.items():
             file.seek(0)
-            write_heading(span)
+            write_header(span)
 
 
 @contextmanager

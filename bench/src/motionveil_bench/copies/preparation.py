@@ -1,4 +1,4 @@
-"""Creates obfuscated copies of the sources of a dataset, and caches them by everything that determines them."""
+"""Creates obfuscated copies of a dataset's sources, cached by a hash of their inputs and settings."""
 
 import hashlib
 import json
@@ -28,7 +28,7 @@ _MASK = "mask"  # the folder to which `motionveil bench export` writes the masks
 
 
 class Digests:
-    """sha256 of files, cached in the file `memory` by path, size and time of modification."""
+    """sha256 of files, cached in the file `memory` by path, size and modification time."""
 
     def __init__(self, memory: Path) -> None:
         self._memory = memory
@@ -199,7 +199,7 @@ class Preparation:
         if not isinstance(found, Obfuscation):
             return networks
         networks.about(source)
-        if searched := self._searched(found, source):
+        if searched := self._template_sources(found, source):
             videos = [self.root / each for each in searched]
             library = self.libraries.found(networks.extractor(), videos, [self.digest(each) for each in searched])
         masks = [counterpart(Path(folder), source, inside=_MASK) for folder in found.where.masks]
@@ -230,13 +230,13 @@ class Preparation:
                 found["weights"] = hash_of([sha256_of(file) for file in weights])
             if obfuscation.detects:
                 custom = self.libraries.custom(obfuscation.where.hide)
-                contents = [self.digest(each) for each in self._searched(obfuscation, source)]
+                contents = [self.digest(each) for each in self._template_sources(obfuscation, source)]
                 if custom or contents:
                     found["templates"] = hash_of([custom, contents])
         self._inputs[key] = found
         return found
 
-    def _searched(self, obfuscation: Obfuscation, source: str) -> tuple[str, ...]:
+    def _template_sources(self, obfuscation: Obfuscation, source: str) -> tuple[str, ...]:
         """Return the sources in which templates are searched; empty if none are needed."""
         if not self.libraries.needs_search(obfuscation.where.hide, obfuscation.preset.features):
             return ()

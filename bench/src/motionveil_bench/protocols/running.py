@@ -114,7 +114,7 @@ class Benchmark:
 
     @cached_property
     def runs(self) -> tuple[TrainingRun, ...]:
-        """All trainings."""
+        """All training runs."""
         return tuple(dict.fromkeys(run for run, _, _ in self.work))
 
     @cached_property
@@ -132,7 +132,7 @@ class Benchmark:
         return tuple(dict.fromkeys(instance for instance in found if instance is not None))
 
     def _copies(self, work: Iterable[Work]) -> list[Copy]:
-        """The copies for some evaluations: of test clips and, if networks are trained on obfuscated clips, of those."""
+        """List the copies that these evaluations need: test clips, plus any obfuscated training clips."""
         copies: dict[Copy, None] = {}
         for run, test_obfuscator, protocol in work:
             if test_obfuscator == ORIGINAL:
@@ -190,7 +190,7 @@ class Benchmark:
         self.preparation.digests.save()
 
     def run(self, on_step: Callable[[Step], None] = lambda step: None) -> None:
-        """Do the remaining work. on_step: called with each progress. Raises the errors of `check` first."""
+        """Do the remaining work. on_step: progress callback. Raises the errors of `check` first."""
         self.check(on_step)
         for obfuscator in self.experiment.every_obfuscator():
             remaining = self.remaining(obfuscator)
@@ -215,7 +215,7 @@ class Benchmark:
     ) -> None:
         """Train learned obfuscators, and wait for those that another process trains.
 
-        on_learned: called with each finished one, also if it was finished before.
+        on_learned: called for each trained obfuscator, including cached ones.
         """
         learner = self.evaluator.learner
         wanted = [each for each in instances if on_learned is not None or not learner.is_learned(each)]
@@ -307,9 +307,9 @@ class Benchmark:
 
 
 def _process_all(items: Sequence[Item], place: Callable[[Item], Path], do: Callable[[Item, int], None]) -> None:
-    """Process all items. Those that another process works on are skipped, and tried again later.
+    """Process all items. Items locked by another process are retried later.
 
-    place: the path that is locked for an item. do: called with it and the number of those done.
+    place: returns the lock path of an item. do: called with the item and the number completed.
     """
     remaining, done = list(items), 0
     while remaining:

@@ -1,4 +1,4 @@
-"""Cautions for readers of a report: rows that do not belong together, missing rows, and attackers that are weak."""
+"""Report caveats: incomparable rows, missing rows, and weak attackers."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
@@ -11,9 +11,9 @@ from .pooling import Estimate, grouped, partitions, pool
 from .study import TWO_FOLD, Recogniser, Study
 from .two_fold import TwoFoldResults, two_folds
 
-_FEW = 100  # test clips, below which a 95 % interval extends by more than about 10 points to either side
-_NEAR = 0.03  # a figure without an interval that is at most this far above its prior counts as the prior
-_OF_FOLDS = ("data", "partition")  # keys of a configuration that describe the clips of a fold
+_MIN_TEST_CLIPS = 100  # test clips, below which a 95 % interval extends by more than about 10 points to either side
+_PRIOR_TOLERANCE = 0.03  # margin above the prior that still counts as chance, for scores without an interval
+_FOLD_KEYS = ("data", "partition")  # keys of a configuration that describe the clips of a fold
 
 
 def cautions(study: Study, trainings: Sequence[Learned] = ()) -> list[str]:
@@ -40,7 +40,7 @@ def _rehearsed(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def _text(kind: str, **words: object) -> str:
-    """A caution from `report.toml` with these words."""
+    """Format a message template from `report.toml`."""
     return str(TEXTS["cautions"][kind].format(**words))
 
 
@@ -63,7 +63,7 @@ def _settings(rows: Sequence[Row]) -> Iterator[str]:
         hashes = set()
         made: dict[tuple[int, int], set[str]] = {}
         for row in found:
-            settings = {name: value for name, value in row.configuration.items() if name not in _OF_FOLDS}
+            settings = {name: value for name, value in row.configuration.items() if name not in _FOLD_KEYS}
             if learned_method(row.obfuscator):  # trained separately for each seed and fold
                 made.setdefault((row.seed, row.fold), set()).add(str(settings.pop("obfuscation", None)))
             hashes.add(hash_of(settings))
@@ -80,7 +80,7 @@ def _settings(rows: Sequence[Row]) -> Iterator[str]:
     for row in rows:
         for name, value in _flat(row.configuration):
             if not name.startswith(("obfusc", "substitutes")):
-                place = (*_task(row), row.network, row.protocol, *([f"fold {row.fold}"] if name in _OF_FOLDS else []))
+                place = (*_task(row), row.network, row.protocol, *([f"fold {row.fold}"] if name in _FOLD_KEYS else []))
                 values.setdefault(place, {}).setdefault(name, set()).add(value)
     places: dict[str, list[str]] = {}
     for place, found_at in values.items():
@@ -153,7 +153,7 @@ def _missing_rows(study: Study) -> Iterator[str]:
 
 def _few_clips(rows: Sequence[Row]) -> Iterator[str]:
     for (dataset, task), found in grouped(rows, _task).items():
-        if (count := pool(found).num_clips) < _FEW:
+        if (count := pool(found).num_clips) < _MIN_TEST_CLIPS:
             yield f"{_title(dataset, task)}: only {count:g} test clips; check the intervals before comparing"
     folds = grouped(rows, lambda row: (row.dataset, row.fold))
     single = sorted({dataset for (dataset, _), found in folds.items() if len({row.seed for row in found}) == 1})
@@ -163,7 +163,7 @@ def _few_clips(rows: Sequence[Row]) -> Iterator[str]:
 
 def _is_near_prior(estimate: Estimate) -> bool:
     prior = estimate.prior or 0.0
-    return estimate.value <= prior + _NEAR if estimate.interval is None else estimate.interval[0] <= prior
+    return estimate.value <= prior + _PRIOR_TOLERANCE if estimate.interval is None else estimate.interval[0] <= prior
 
 
 def _weak_attackers(found: TwoFoldResults, study: Study) -> Iterator[str]:
@@ -171,7 +171,7 @@ def _weak_attackers(found: TwoFoldResults, study: Study) -> Iterator[str]:
     start, weaker = f"{found.attribute.title}, two-fold: ", []
     for name, group in found.groups.items():
         best = group.strongest[1]
-        highest = max(best.interval[1] if best.interval else best.value, best.value + _NEAR)
+        highest = max(best.interval[1] if best.interval else best.value, best.value + _PRIOR_TOLERANCE)
         stronger = [
             (estimate.value, f"{recogniser.name}, {protocol}")
             for protocol in study.compared

@@ -1,4 +1,4 @@
-"""The loop that trains all networks."""
+"""The training loop shared by all networks."""
 
 import json
 import math
@@ -139,7 +139,7 @@ def fit(
         history = _read_finished(folder, setup)
     else:
         run = _Run(network, train, validation, settings, folder, seed, fabric, setup)
-        history = run.to_the_end(on_progress or (lambda progress: None))
+        history = run.run_epochs(on_progress or (lambda progress: None))
     load_trained(network, folder / BEST)
     return Fitted(folder / BEST, tuple(history))
 
@@ -156,7 +156,7 @@ def _read_finished(folder: Path, setup: Mapping[str, Any]) -> list[Epoch]:
 
 
 class _Run:
-    """A running training."""
+    """The state of a training run."""
 
     def __init__(
         self,
@@ -180,8 +180,8 @@ class _Run:
         self.history: list[Epoch] = []
         self.best: dict[str, Tensor] = {}
 
-    def to_the_end(self, on_progress: Callable[[TrainingProgress], None]) -> list[Epoch]:
-        """Train, starting where an earlier call was interrupted."""
+    def run_epochs(self, on_progress: Callable[[TrainingProgress], None]) -> list[Epoch]:
+        """Train to completion, resuming an interrupted run."""
         from torch.utils.tensorboard import SummaryWriter  # takes a second
 
         self._restore()
@@ -191,7 +191,7 @@ class _Run:
             if each.validation_loss < lowest:
                 lowest, lowest_at = each.validation_loss, each.epoch
 
-        def tell(epoch: int, step: int, steps: int, train_loss: float) -> None:
+        def report_progress(epoch: int, step: int, steps: int, train_loss: float) -> None:
             done = epoch - first + step / steps
             left = (time.monotonic() - start) / done * (self.settings.epochs - first - done) if done else math.inf
             on_progress(TrainingProgress(epoch, self.settings.epochs, step, steps, train_loss, lowest, left))
@@ -207,7 +207,7 @@ class _Run:
                 if number - lowest_at > self.settings.patience:
                     break
                 begin = time.monotonic()
-                train_loss, steps = self._learn(number, tell)
+                train_loss, steps = self._train_epoch(number, report_progress)
                 logits, targets = self._validate()
                 validation_loss = self._finite(float(recognition_loss(logits, targets)), number)
                 accuracy = recognition_accuracy(logits, targets)
@@ -219,7 +219,7 @@ class _Run:
                     _add_epoch(self.curves, self.history[-1], logits, targets)
                 if self.fabric.is_global_zero:
                     saving(lambda: write_state(self.folder, self.setup, self._state()))
-                tell(number, steps, steps, train_loss)
+                report_progress(number, steps, steps, train_loss)
         if self.fabric.is_global_zero:
             write_file(self.folder / BEST, save(self.best))
             record = {"training": self.setup, "epochs": [asdict(epoch) for epoch in self.history]}
@@ -228,7 +228,7 @@ class _Run:
         self.fabric.barrier()
         return self.history
 
-    def _learn(self, epoch: int, tell: Callable[[int, int, int, float], None]) -> tuple[float, int]:
+    def _train_epoch(self, epoch: int, report_progress: Callable[[int, int, int, float], None]) -> tuple[float, int]:
         """Train for one epoch. Returns the mean loss over its clips, and the number of steps."""
         settings, fabric = self.settings, self.fabric
         rank, world = fabric.global_rank, fabric.world_size
@@ -240,7 +240,7 @@ class _Run:
         with random_numbers(self.seed, epoch, rank, device=fabric.device):
             loaded = iter(self.loader)
             for number, (step, share) in enumerate(zip(steps, shares, strict=True)):
-                tell(epoch, number, len(steps), sum_of_losses / max(1, clips))
+                report_progress(epoch, number, len(steps), sum_of_losses / max(1, clips))
                 in_step = sum(map(len, step))
                 step_loss = torch.zeros((), device=fabric.device)
                 for place, batch in enumerate(share, 1):
