@@ -237,7 +237,13 @@ def check_latex(text: str) -> None:
     for letter in bare:
         depth += (letter == "{") - (letter == "}")
         assert depth >= 0
-    assert re.findall(r"\\begin\{(\w+\*?)\}", text) == list(reversed(re.findall(r"\\end\{(\w+\*?)\}", text)))
+    opened = []
+    for kind, name in re.findall(r"\\(begin|end)\{(\w+\*?)\}", text):
+        if kind == "begin":
+            opened.append(name)
+        else:
+            assert opened.pop() == name
+    assert not opened
     assert bare.count("$") % 2 == 0
     assert all(ord(letter) < 256 for letter in text), {letter for letter in text if ord(letter) > 255}
 

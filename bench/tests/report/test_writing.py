@@ -228,3 +228,11 @@ def test_the_command(few: list[Row], tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert (tmp_path / "out" / "report.html").is_file()
     missing = CliRunner().invoke(command, ["none.jsonl", "-o", str(tmp_path / "o")], standalone_mode=False)
     assert isinstance(missing.exception, InputError)
+
+
+def test_every_format_has_the_cautions(few: list[Row], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(writing, "draw", _no_drawing)
+    monkeypatch.setattr(writing, "cautions", lambda *_: ["a rehearsal on 1 % of the clips"])
+    write_report(few, tmp_path)
+    for name, sign in (("report.html", "%"), ("report.md", "%"), ("report.tex", r"\%")):
+        assert f"rehearsal on 1 {sign} of the clips" in (tmp_path / name).read_text(encoding="utf-8")
