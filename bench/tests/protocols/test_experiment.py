@@ -144,6 +144,17 @@ def test_published_weights_are_found(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert named == {"e2s_x3d_s": str(tmp_path / "mine.pth")}
 
 
+def test_weights_that_cannot_be_fetched_are_named_with_their_sources(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    said: list[str] = []
+    monkeypatch.setattr("motionveil_bench.models._log.warning", lambda text, *values: said.append(text % values))
+    text = SMALL.replace('action = ["small_r3d"]', 'action = ["c3d", "inception_v2", "resnet_v2_50", "small_r3d"]')
+    read_experiment(_file(tmp_path, text + "[weights]\nresnet_v2_50 = 'mine.ckpt'"), pretrained=True)
+    for name, line in zip(("c3d", "inception_v2"), said, strict=True):
+        assert line.startswith(f"{name} starts from random weights; download {NETWORKS[name].pretrained}")
+
+
 def test_all_published_weights_but_those_of_other_programs_are_in_the_table() -> None:
     urls = {weights.url for weights in WEIGHTS.values()}
     published = {name: network.pretrained for name, network in NETWORKS.items() if network.pretrained}

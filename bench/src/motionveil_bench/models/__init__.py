@@ -1,5 +1,6 @@
 """Networks that recognise actions and people."""
 
+import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
@@ -26,6 +27,8 @@ from .network import IMAGENET, Network, freeze_trunk, linear_probe, without_head
 from .small import SmallTwoStream, conv2plus1d, conv3d, small_bag_net, small_clip_network, small_resnet
 from .vision_transformers import MultiscaleTransformer, VisionTransformer
 from .weights import load_weights
+
+_log = logging.getLogger("motionveil.bench")
 
 
 def _kinetics(
@@ -187,18 +190,26 @@ def size_for_timing(name: str, size: int) -> int:
 
 
 def published_weights(networks: Iterable[str]) -> dict[str, Path]:
-    """Return the verified files of published weights, by network; without those for which none can be fetched.
+    """Return the verified files of published weights, by network. Warns of those that must be downloaded by hand.
 
     Raises WeightsError if any are not installed, with the names of all.
     """
     names = {weights.url: weights.name for weights in WEIGHTS.values()}
     found, missing = dict[str, Path](), dict[str, WeightsError]()
     for network in networks:
-        if not network.startswith(HUB) and (name := names.get(get_network(network).pretrained)):
+        source = "" if network.startswith(HUB) else get_network(network).pretrained
+        if not source:
+            continue
+        if name := names.get(source):
             try:
                 found[network] = find_weights(name)
             except WeightsError as error:
                 missing[name] = error
+        else:
+            _log.warning(
+                "%s starts from random weights; download %s, unpack it if it is an archive, and name the file in "
+                "[weights] of the experiment", network, source,
+            )  # fmt: skip
     if len(missing) > 1:
         raise WeightsError(
             f"{len(missing)} weights are missing or damaged; download them with: motionveil weights fetch "
