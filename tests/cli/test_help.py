@@ -41,6 +41,15 @@ def complete(*words: str) -> list[str]:
     ]
 
 
+@pytest.mark.parametrize("group", ["weights", "template"])
+def test_a_group_without_a_command_shows_its_help(
+    group: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    lines = complain(monkeypatch, capsys, group).splitlines()
+    assert lines[0].startswith(f"Usage: motionveil {group}")
+    assert "Commands:" in lines
+
+
 def test_a_file_in_place_of_a_command(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:

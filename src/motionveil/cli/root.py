@@ -63,6 +63,9 @@ def run(arguments: Sequence[str]) -> int:
         code = root.main(args=arguments, prog_name="motionveil", standalone_mode=False)
     except SystemExit as done:
         code = done.code
+    except click.exceptions.NoArgsIsHelpError as error:
+        error.show()
+        code = error.exit_code
     except BaseException as error:
         code = _report_error(error, verbose)
     return code if isinstance(code, int) else 0
