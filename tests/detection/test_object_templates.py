@@ -6,9 +6,12 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from click.testing import CliRunner
+from PIL import Image
 
 from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import Point, UInt8Array
+from motionveil.cli.template import show
 from motionveil.detection.features import DescriptorGrid
 from motionveil.detection.saliency import saliency_maps
 from motionveil.detection.templates import Template, TemplateLibrary, built_in_library, is_vague, make_object_template
@@ -114,3 +117,21 @@ def test_objects_are_hidden_beside_people(
     for step, covered in enumerate(opacity):
         assert covered[32:56, 16 + 4 * step : 40 + 4 * step].min() == 1
         assert covered[72:].max() == 0
+
+
+@pytest.mark.parametrize("is_faint", [False, True])
+def test_show_warns_of_a_match_that_is_too_weak_to_be_hidden(
+    is_faint: bool, rng: np.random.Generator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    picture = scene(rng, box=None)
+    library = TemplateLibrary([make_object_template("ball", picture, [Point(28, 44)], ColourExtractor())])
+    for module in ("cli.template", "obfuscation.factory"):
+        monkeypatch.setattr(f"motionveil.{module}.default_library", lambda: library)
+    monkeypatch.setattr("motionveil.cli.template.ViTEncoder.of", lambda _: ColourExtractor())
+    if is_faint:
+        picture[32:56, 16:40] = np.average([BALL, LAWN], axis=0, weights=[1, 2])
+    Image.fromarray(picture).save(tmp_path / "in.png")
+    arguments = ["ball", "--image", str(tmp_path / "in.png"), "-o", str(tmp_path / "out.png")]
+    outcome = CliRunner().invoke(show, arguments, catch_exceptions=False)
+    assert outcome.exit_code == 0
+    assert ("would not be hidden" in outcome.stderr) == is_faint

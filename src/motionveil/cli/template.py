@@ -30,7 +30,7 @@ from ..detection.templates import (
     user_library_path,
 )
 from ..models.engine import read_vector
-from ..obfuscation.factory import choose_templates
+from ..obfuscation.factory import OBJECT_COVERAGE, choose_templates
 from ..obfuscation.networks import Networks
 from ..obfuscation.presets import get_preset
 from ..pipeline.runner import Window, first_frames
@@ -220,6 +220,12 @@ def show(name: str, image: Path, time: float, output: Path | None, overwrite: bo
     drawing.write_image(output, drawing.contact_sheet([("", tiles)], height=min(len(picture), 480)), private=True)
     share = (best >= 0.5).mean()
     say(f"{output}  (maximum similarity {best.max():.2f} at {column},{row}; at least 0.5 in {share:.1%} of the image)")
+    if objects and best.max() < OBJECT_COVERAGE.sure:
+        say(
+            f"motionveil: warning: {name} would not be hidden in this image, which takes a similarity of "
+            f"{OBJECT_COVERAGE.sure:g}; if it is there, add another template from this image, and hide both",
+            error=True,
+        )
 
 
 @command.command()

@@ -48,7 +48,7 @@ _SIGNS = Coverage(
     thresholds=(0.4, 0.5), sure=0.95, margin=0.004, boards=True, hold=1.0, look_back=0.5, keyframe_every=15,
     keyframe_seconds=0.5,
 )  # fmt: skip
-_OBJECTS = Coverage(
+OBJECT_COVERAGE = Coverage(
     thresholds=(0.3, 0.4), sure=0.6, margin=0.01, hold=0.4, look_back=0.3, keyframe_every=4, keyframe_seconds=0.16
 )
 
@@ -208,7 +208,8 @@ def choose_region(
             )  # fmt: skip
             if uses_people and hidden >= set(GROUPS["person"]):
                 found.append(Everybody())
-        coverage = replace(_OBJECTS, keyframe_every=min(_OBJECTS.keyframe_every, preset.coverage.keyframe_every))
+        every = min(OBJECT_COVERAGE.keyframe_every, preset.coverage.keyframe_every)
+        coverage = replace(OBJECT_COVERAGE, keyframe_every=every)
         for made_with in dict.fromkeys(template.fingerprint for template in objects):
             group = [template for template in objects if template.fingerprint == made_with]
             network = networks.extractor_of(made_with)
