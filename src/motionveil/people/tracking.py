@@ -47,6 +47,7 @@ _PART = 0.7  # minimum fraction of a silhouette within others for it to be a par
 _MAX_NUMBERS = 1000  # people per section of a long video
 _SAME_POSE = 0.4  # maximum `pose_distance` of two poses of the same person
 _SAME_HEIGHT = 1.3  # maximum ratio of the heights of two boxes of the same person
+_SAME_SIZE = 1.6  # maximum ratio of the torsos of two people who may be confused
 _NEAR = 0.8  # maximum distance of people who may occlude each other, or be confused
 _LOST_SECONDS, _LOST_SPEED = Fraction(3), 2.0  # for which a lost person keeps their number; maximum speed per second
 _OCCLUDED_SECONDS = 1  # for which an occluded person may have moved
@@ -294,8 +295,6 @@ class PeopleTracker:
             if not track.has_pose:
                 body, track.has_pose = self._body_in(box, image)
                 track.joints[last], track.outlines[last] = body.joints, body.outline
-            elif track.is_occluded and (behind := self._body_behind(box, image, last, track)):
-                track.joints[last], track.outlines[last], track.is_occluded = behind.joints, behind.outline, False
             elif track.is_occluded:
                 track.joints[last] = _centred_in(box, track.joints[last])
             overlaps[row], overlaps[:, column] = 0, 0
@@ -317,12 +316,12 @@ class PeopleTracker:
             return body, True
         return Body(upright_in(box), 0.0, np.zeros((0, 2), np.float32)), False
 
-    def _body_behind(self, box: Float32Array, image: UInt8Array, index: int, own: Track | None = None) -> Body | None:
-        """Estimate the pose of a partly occluded person in a box; None if that fails. own: their track, if any.
+    def _body_behind(self, box: Float32Array, image: UInt8Array, index: int) -> Body | None:
+        """Estimate the pose of a partly occluded person in a box; None if that fails.
 
         The network prefers the most prominent person that it sees, so the others are painted over.
         """
-        others = [track for track in self._tracks if track is not own and index in track.outlines]
+        others = [track for track in self._tracks if index in track.outlines]
         others = [track for track in others if overlap(box, box_of(track.joints[index])[None])[0] > 0]
         if not others:
             return None
@@ -347,7 +346,7 @@ class PeopleTracker:
             return
         # This may be a person who was lost for a moment, or whose position was extrapolated while they were occluded.
         missing = [(track, track.time) for track in self._tracks if last not in track.joints]
-        missing += [(track, now - _OCCLUDED_SECONDS) for track in self._tracks if track.is_occluded and track.missed]
+        missing += [(track, now - _OCCLUDED_SECONDS) for track in self._tracks if track.is_occluded]
         distances = _distances(missing, joints, now)
         if min(distances, default=1) < 1:
             track, _ = missing[int(np.argmin(distances))]
@@ -441,13 +440,15 @@ def fix_identity_switches(tracks: Sequence[Track], index: int, image: UInt8Array
     for track in tracks:
         track.is_recognised &= id(track) in now and not is_near(track, tracks)
     for one, other in combinations(tracks, 2):
-        if any(id(track) in now and not track.is_recognised for track in (one, other)):
+        smaller, larger = sorted(torso_of(track.joints[index]) for track in (one, other))
+        if larger < _SAME_SIZE * smaller and any(
+            id(track) in now and not track.is_recognised for track in (one, other)
+        ):
             kept = sum(colour_difference(now.get(id(track)), track.colours) for track in (one, other))
             pairs = ((one, other), (other, one))
             switched = sum(colour_difference(now.get(id(track)), another.colours) for track, another in pairs)
             if switched + _SWITCH_MARGIN < kept:
-                one.number, other.number = other.number, one.number
-                one.colours, other.colours = other.colours, one.colours
+                _swap_identities(one, other)
                 for track in (one, other):
                     if track.colours is None and track.missed:  # nobody was ever seen at this position: end the track
                         track.missed = _MAX_MISSED + 1
@@ -455,3 +456,16 @@ def fix_identity_switches(tracks: Sequence[Track], index: int, image: UInt8Array
         if (colours := now.get(id(track))) is not None:
             before = colours if track.colours is None else track.colours
             track.colours, track.is_recognised = before + np.float32(_LEARNING_RATE) * (colours - before), True
+
+
+def _swap_identities(one: Track, other: Track) -> None:
+    """Exchange the numbers of two tracks, starting at the frame of the current group in which they were closest."""
+    one.number, other.number = other.number, one.number
+    one.colours, other.colours = other.colours, one.colours
+    shared = sorted(one.joints.keys() & other.joints.keys())
+    closest = min(shared, key=lambda index: trunk_distance(one.joints[index], other.joints[index]))
+    if trunk_distance(one.joints[closest], other.joints[closest]) < _NEAR:
+        for first, second in ((one.joints, other.joints), (one.outlines, other.outlines)):
+            earlier = [{index: each.pop(index) for index in list(each) if index < closest} for each in (first, second)]
+            first.update(earlier[1])
+            second.update(earlier[0])
