@@ -6,6 +6,8 @@ VIDEO ?=
 # Tests of one file stay in one process, which makes its fixtures once.
 WORKERS ?= --numprocesses auto --maxprocesses 8 --dist loadfile
 QUICK := -m "not slow and not gpu and not weights"
+# The benchmark's tests run if it differs from the branch main, if git cannot tell, and always in CI.
+BENCH_CHANGED = $(CI)$(shell (git diff --name-only main -- bench && git status --short bench) 2>/dev/null || echo unknown)
 # Where Python may not keep what it has compiled, every process that a test starts compiles everything again.
 export PYTHONDONTWRITEBYTECODE :=
 
@@ -37,7 +39,7 @@ lint: style
 	$(BIN)/mypy
 
 # Types are checked after the tests: beside them, both would take longer, and tests that wait for something might give up.
-test: SELECTED := $(QUICK)
+test: SELECTED = $(QUICK) $(if $(BENCH_CHANGED),,tests)
 test test-all: style
 	@$(BIN)/python -m pytest $(WORKERS) $(SELECTED); tests=$$?; \
 	$(BIN)/mypy; types=$$?; \

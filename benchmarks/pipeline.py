@@ -121,28 +121,22 @@ def stages(frames: UInt8Array, folder: Path, count: int) -> dict[str, float]:
 
 
 def end_to_end(video: Path, folder: Path, extra: list[str]) -> dict[str, float]:
-    """One run of the command line in a process of its own: wall seconds, processor seconds, peak megabytes."""
+    """One run of the command line in a process of its own, see `measure`."""
     target = folder / f"{video.stem}_out.mp4"
     target.unlink(missing_ok=True)
+    arguments = ["obfuscate", str(video), "-o", str(target), "-q", "--no-record", *extra]
+    return measure([sys.executable, "-m", "motionveil", *arguments])
+
+
+def measure(command: list[str]) -> dict[str, float]:
+    """Run a program. Returns wall seconds, processor seconds and peak megabytes."""
     # A process in between, because the operating system keeps one peak for all children of a process.
     program = (
         "import resource, subprocess, sys, time; b = time.monotonic(); c = subprocess.call(sys.argv[1:]); "
         "u = resource.getrusage(resource.RUSAGE_CHILDREN); "
         "print(c, time.monotonic() - b, u.ru_utime + u.ru_stime, u.ru_maxrss / 1024)"
     )
-    command = [
-        sys.executable,
-        "-m",
-        "motionveil",
-        "obfuscate",
-        str(video),
-        "-o",
-        str(target),
-        "-q",
-    ]
-    done = subprocess.run(
-        [sys.executable, "-c", program, *command, "--no-record", *extra], capture_output=True, text=True, check=True
-    )
+    done = subprocess.run([sys.executable, "-c", program, *command], capture_output=True, text=True, check=True)
     code, wall, processor, memory = (float(part) for part in done.stdout.split()[-4:])
     if code:
         raise SystemExit(done.stderr)

@@ -66,3 +66,22 @@ def test_who_was_hidden_by_somebody_gets_their_number_back() -> None:
     fix_identity_switches([hidden, found], 0, street(BLUE, RED))
     assert found.number == 1
     assert not hidden.is_tracked(0)
+
+
+def test_numbers_are_corrected_only_after_people_met() -> None:
+    red, blue = (clothes_colours(street(RED, BLUE), standing(x)) for x in (50, 150))
+    one, other = (
+        Track(number, Fraction(0), dict(enumerate(map(standing, way))), colours=colours)
+        for number, way, colours in ((1, (50, 98, 150), red), (2, (150, 102, 50), blue))
+    )
+    fix_identity_switches([one, other], 2, street(RED, BLUE))
+    assert other.number == 1
+    assert [other.joints[index][0, 0] for index in (0, 2)] == [50, 50]
+
+
+def test_a_distant_passer_by_in_the_same_clothes_gets_nobodys_number() -> None:
+    known = walker(1, 50, clothes_colours(street(RED), standing(50)))
+    known.missed = 1
+    distant = Track(2, Fraction(0), {0: standing(150, height=40)})
+    fix_identity_switches([known, distant], 0, street(RED, RED))
+    assert (known.number, distant.number) == (1, 2)

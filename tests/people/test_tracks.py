@@ -153,3 +153,18 @@ def test_unlikely_boxes_are_hints_and_nobody() -> None:
     assert not any(people for clip in clips for people in clip.people or ())
     hinted = [len(hints) for clip in clips for hints in clip.hints or ()]
     assert hinted == [int(10 < number <= 30) for number in range(50)]
+
+
+def test_a_partly_occluded_person_is_found_once_the_one_in_front_is_painted_over() -> None:
+    front, behind = standing(100), standing(130)
+    frames = np.zeros((1, *SIZE, 3), np.uint8)
+    frames[0, 50:70, 97:103] = 255
+
+    def pose(image: UInt8Array, square: Square, *, outline: bool = True) -> Body:
+        joints = front if image.max() == 255 else behind
+        return Body(joints.copy(), 1.0, OUTLINE + joints[33, :2])
+
+    boxes = np.array([[*box_of(front), 0.5], [*box_of(behind), 0.4]], np.float32)
+    (clip,) = People(lambda frame: boxes, pose).stream([Clip(frames, 0, (Fraction(0),))])
+    assert clip.people is not None
+    assert [person.joints[0, 0] for person in clip.people[0]] == [100, 130]

@@ -12,7 +12,7 @@ import pytest
 import motionveil
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Part, Person, Point, UInt8Array
-from motionveil.people.body import occupied
+from motionveil.people.body import box_of, occupied
 from motionveil.regions import Doubt, Everybody, HeadSaliency, KeptPeople, Pick, TemplateSaliency, Where
 from motionveil.regions.region import Seen
 
@@ -222,3 +222,15 @@ def test_who_cannot_be_seen_clearly_for_a_moment_stays_covered() -> None:
     assert opacity[0].max() == 1
     np.testing.assert_array_equal(opacity[0], opacity[1])
     assert opacity[2].max() == 0
+
+
+def test_a_doubtful_pose_in_a_crowd_stays_hidden_until_it_is_detected_clearly() -> None:
+    kept, doubts = person(1, 60), list[Doubt]()
+    hints = tuple(
+        np.array([[*box_of(kept.joints), score], [70, 10, 100, 50, 0.35]], np.float32) for score in (0.3, 0.3, 0.6, 0.3)
+    )
+    times = tuple(map(Fraction, range(4)))
+    clip = Clip(np.zeros((4, *SIZE, 3), np.uint8), 0, times, people=((kept,),) * 4, hints=hints)
+    (found,) = KeptPeople(Heads(), [1], on_doubt=doubts.append).stream([clip])
+    assert [float(each.max()) for each in found] == [0, 0, 1, 1]
+    assert len(doubts) == 1

@@ -15,7 +15,7 @@ from motionveil.detection.features import DescriptorGrid
 from motionveil.detection.saliency import Cells
 from motionveil.detection.templates import GROUPS
 from motionveil.flow import with_motion
-from motionveil.regions import Coverage, Doubt, TemplateSaliency, doubtful
+from motionveil.regions import Coverage, Doubt, TemplateSaliency, doubt_messages
 from motionveil.regions.template_saliency import detections
 
 from ..conftest import BRIGHT, BrightnessExtractor, ConstantFlow, clips_of
@@ -185,7 +185,7 @@ def test_what_only_a_closer_look_sees_is_held_without_a_doubt() -> None:
 
 def test_a_sentence_names_the_moments_of_doubt_each_once() -> None:
     doubts = [Doubt(Fraction(n, 2), (0, 0, 8, 8)) for n in range(12)] + [Doubt(Fraction(0), (9, 9, 8, 8))]
-    (said,) = doubtful("film.mp4", doubts)
+    (said,) = doubt_messages("film.mp4", doubts)
     assert said.startswith("film.mp4: check the result at 0.0, 0.5, 1.0,")
     assert "3.5 and 4 more s" in said
 

@@ -8,7 +8,8 @@ from .. import ops
 from .._core.types import Float32Array
 
 _WORTHWHILE = 0.75  # fraction of a frame from which processing all of it is as fast
-_MIN_SIDE = 7  # of a window, in cells: the size of the crops that the encoder was trained on
+# Sides of windows in cells, from the size of the encoder's training crops. They are few, as each size is compiled.
+_SIDES = (7, 10, 14, 20, 28, 40)
 _MAX_CELLS = 560  # of a tile; the memory that a network needs grows with its input
 
 Window = tuple[int, int, int, int]  # top, bottom, left and right, in cells
@@ -48,8 +49,8 @@ def windows(mask: ops.Mask) -> list[Window]:
 
 
 def _widened(cells: slice, length: int) -> slice:
-    """Extend a range to `_MIN_SIDE` cells, within an axis of this length."""
-    side = min(length, max(_MIN_SIDE, cells.stop - cells.start))
+    """Extend a range to the next of `_SIDES`, within an axis of this length."""
+    side = min(side for side in (*_SIDES, length) if side >= cells.stop - cells.start)
     start = min(max(0, (cells.start + cells.stop - side) // 2), length - side)
     return slice(start, start + side)
 

@@ -21,7 +21,7 @@ from .._core.errors import InputError, OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, Float32Array, Person
 from ..detection.frames import groups_of, per_clip
-from .tracking import Detector, FramePeople, Networks, OnFound, PeopleTracker, Pose
+from .tracking import Detector, FramePeople, OnFound, PeopleNetworks, PeopleTracker, Pose
 
 _FORMAT = "motionveil-people-4"
 _TOLERANCE = Fraction(1, 200)  # seconds by which the time of a frame may differ when it is read again
@@ -47,7 +47,7 @@ class People:
         second: Detector | None = None,
         still: bool = False,
     ) -> None:
-        self._networks = Networks(detector, pose, second, still=still)
+        self._networks = PeopleNetworks(detector, pose, second, still=still)
         self._section = SECTION
         self._on_found: OnFound | None = None
         # For `KnownPeople`; shared with the copies that `for_video` returns.

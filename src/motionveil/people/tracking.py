@@ -70,7 +70,7 @@ OnFound = Callable[[int, Fraction, Float32Array], None]
 """Called for each person whom only the second detector has found: number, time in seconds, and box (4,) in pixels."""
 
 
-class Networks:
+class PeopleNetworks:
     """The networks of `People`, loaded on first use."""
 
     def __init__(self, detector: Detector | None, pose: Pose | None, second: Detector | None, *, still: bool) -> None:
@@ -172,7 +172,7 @@ class Track:
 
 
 def _neighbours(known: dict[int, Float32Array], index: int) -> tuple[int | None, int | None]:
-    """The nearest indices up to `index`, and from it on, for which there is a value."""
+    """The nearest indices with a value at or before `index`, and at or after it."""
     before = max((each for each in known if each <= index), default=None)
     return before, min((each for each in known if each >= index), default=None)
 
@@ -187,7 +187,7 @@ class FramePeople(NamedTuple):
 class PeopleTracker:
     """Tracks the people in one video. Call `advance` for each group of frames, see `groups_of`."""
 
-    def __init__(self, networks: Networks, on_found: OnFound | None = None) -> None:
+    def __init__(self, networks: PeopleNetworks, on_found: OnFound | None = None) -> None:
         self._networks, self._on_found = networks, on_found
         self._scale, self._count = 1.0, 0
         self._tracks: list[Track] = []

@@ -40,7 +40,7 @@ from ..outputs.run_manifest import (
     seed_text,
     settings_digest,
 )
-from ..regions import Doubt, Where, doubtful
+from ..regions import Doubt, Where, doubt_messages
 from ..video import EncodedPart, Encoding, VideoWriter, encoding_of_parts, file_of, source_name
 from .obfuscation import Result, obfuscate_video
 from .progress import OnProgress
@@ -266,7 +266,7 @@ def join_sections(job: Job, settings: BatchSettings) -> Result:
         writer = VideoWriter(target, info, encoding=encoding, audio_from=audio_from, parts=job.parts)
         finished = outputs.enter_context(writer).finish()
         notices.add(*dict.fromkeys(text for each in records for text in each["notices"]), *writer.notices)
-        notices.add(*doubtful(source_name(source), doubts))
+        notices.add(*doubt_messages(source_name(source), doubts))
         if beside.record is not None:
             digest, changed = source_file.digest()
             notices.add(*filter(None, [changed]))

@@ -25,7 +25,7 @@ from ..outputs.output_paths import checked_side_paths
 from ..outputs.preview import Preview
 from ..outputs.run_manifest import make_record, recipe_of, settings_of, templated_in
 from ..people import People
-from ..regions import Doubt, Region, Where, doubtful, sideways
+from ..regions import Doubt, Region, Where, doubt_messages, sideways
 from ..video import Encoding, Target, VideoWriter, cover, source_name
 from .progress import OnProgress
 from .runner import Run, Section, Window
@@ -194,7 +194,7 @@ def obfuscate_video(
                     "features or templates, and look at them with: motionveil saliency"
                 )
             if section is None:
-                run.notices.add(*doubtful(name, doubts))
+                run.notices.add(*doubt_messages(name, doubts))
             else:
                 doubts = [doubt for doubt in doubts if doubt.time in section]
             seconds, finished = run.seconds, writer.finish()

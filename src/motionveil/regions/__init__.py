@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from .false_detection import FalseDetection
-from .following import Doubt, doubtful
+from .following import Doubt, doubt_messages
 from .mask_video import MaskVideo
 from .objects import Objects
 from .people import Encounters, Everybody, HeadSaliency, KeptPeople, Pick

@@ -1,4 +1,4 @@
-"""Keeps people covered whom the network misses: for `Coverage.hold` seconds after a detection, and for
+"""Covers people while the network misses them: for `Coverage.hold` seconds after a detection, and for
 `Coverage.look_back` seconds before the first one.
 
 Each connected component of the mask of a keyframe is a piece. A piece that the next keyframe misses is tracked: it
@@ -30,7 +30,7 @@ _BODY_DEPTH = 0.03  # the same for a new person who merges with another piece
 _COMPACT = 0.33  # and relative to the root of its area; crescents are caused by the motion of the known person
 _SMALLEST = 2  # minimum size of a tracked piece, in cells
 _FAINT = 0.05  # minimum mean saliency of a missed part that is still there; with less, the limb has moved away
-_LONG = Fraction(3, 10)  # seconds for which a person must be missed before this is reported
+_REPORT_AFTER = Fraction(3, 10)  # seconds for which a person must be missed before this is reported
 _LISTED = 8  # maximum number of moments in a message
 
 
@@ -50,8 +50,8 @@ class Doubt:
     message: str | None = None
 
 
-def doubtful(name: str, doubts: Sequence[Doubt]) -> list[str]:
-    """Messages for the user that list the moments to review. name: that of the source."""
+def doubt_messages(name: str, doubts: Sequence[Doubt]) -> list[str]:
+    """Messages for the user that list the moments to review. name: the name of the source."""
     messages = [f"{name}: {doubt.message}" for doubt in doubts if doubt.message is not None]
     if len(messages) > _LISTED:
         messages[_LISTED:] = [f"{name}: {len(messages) - _LISTED} more such moments"]
@@ -302,10 +302,10 @@ class Following:
                     piece.draw(frame.opacity)
 
     def _report(self, frame: PendingFrame) -> None:
-        """Report each person who has been missed for `_LONG`, once."""
+        """Report each person who has been missed for `_REPORT_AFTER`, once."""
         self._reported &= {id(piece) for piece in self._pieces}
         for piece in self._pieces:
-            if not piece.doubtful or id(piece) in self._reported or frame.pts - piece.found < _LONG:
+            if not piece.doubtful or id(piece) in self._reported or frame.pts - piece.found < _REPORT_AFTER:
                 continue
             self._reported.add(id(piece))
             part, mask = piece.within(frame.opacity)

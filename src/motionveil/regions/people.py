@@ -323,7 +323,7 @@ class Recognition:
 
 
 class Encounters:
-    """Records from when on the people in a video may be confused with others, independently of who stays visible.
+    """Records when each person could first be confused with another, regardless of who stays visible.
 
     Attributes:
         lost: The time at which a person was first occluded, or returned after they were lost; by number.
@@ -405,12 +405,12 @@ def _visible(people: Sequence[Person], kept: Sequence[Person], heads: Float32Arr
     if visible.any():
         numbers = {person.number for person in kept}
         others = occupied([p for p in people if p.number not in numbers], size, cell=_CELL, margin=_HIDDEN_MARGIN)
-        visible &= ~(others | _strangers(ops.to_host(ops.resize_map(heads, size)), people, kept))
+        visible &= ~(others | _unknown_heads(ops.to_host(ops.resize_map(heads, size)), people, kept))
     opacity = ops.resize_map(visible.astype(np.float32), (heads.shape[0], heads.shape[1]))
     return ops.to_device(opacity, ops.device_of(heads))
 
 
-def _strangers(heads: Float32Array, people: Sequence[Person], kept: Sequence[Person]) -> ops.Mask:
+def _unknown_heads(heads: Float32Array, people: Sequence[Person], kept: Sequence[Person]) -> ops.Mask:
     """A mask (h, w) of the heads that belong to none of the `kept` people, with a margin. heads: opacity (h, w).
 
     Below heads that belong to nobody in `people`, it includes the place of a body.

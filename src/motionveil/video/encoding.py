@@ -121,7 +121,8 @@ _X265 = "b-pyramid=0:log-level=error:info=0:pools=2:frame-threads=1:rc-lookahead
 _X26X = ("ultrafast", "superfast", "veryfast", "faster", "fast", "medium", "slow", "slower", "veryslow")
 CODECS = {
     # x264 is slow on noise. With the look-ahead of veryfast, superfast takes half its time and 9% more space.
-    "h264": Codec("libx264", 20, 0, 51, "preset", "superfast", _X26X, ("yuv420p", "yuv444p"),
+    "h264": Codec("libx264", quality=20, best=0, worst=51, speed="superfast", speeds=_X26X,
+                  pixel_formats=("yuv420p", "yuv444p"),
                   options={"rc-lookahead": "10", "mbtree": "1"}, repeatable={"mbtree": "0"},
                   strip="filter_units=remove_types=6", stores_aspect=True),
     # x265 writes out of bounds below 64 pixels.

@@ -31,7 +31,7 @@ Inputs = tuple[tuple[tuple[int, ...], str], ...]  # of each input: shape without
 _log = logging.getLogger(__name__)
 _lock = threading.Lock()  # tracing changes process-wide warning filters, so networks are converted one at a time
 _MAX_SHAPES = 4  # number of input shapes for which a network stays compiled
-_MAX_KERNELS = 400  # that a dynamic network keeps: those of about eight input shapes, which take 4 MB each
+_MAX_KERNELS = 600  # that a dynamic network keeps: those of about a dozen input shapes, which take 4 MB each
 _COMPILED, _DIGEST = "model.blob", "sha256"  # files of a cache entry
 _MAX_BYTES = 2_000_000_000  # size of the cache
 
