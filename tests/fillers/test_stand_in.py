@@ -135,8 +135,10 @@ def test_what_belongs_to_nobody_is_drawn_by_its_parts() -> None:
     colours = wardrobe(np.random.default_rng(1))[0]
     rest = draw_others(what, np.zeros((30, 40), np.float32), colours, (HEIGHT, WIDTH))
     assert rest is not None
-    assert rest.opacity[60, 30] == 1
-    assert rest.opacity[:, 90:].max() == 0
+    opacity = np.zeros((HEIGHT, WIDTH))
+    opacity[rest.box] = rest.opacity
+    assert opacity[60, 30] == 1
+    assert opacity[:, 90:].max() == 0
     assert draw_others(what, np.ones((30, 40), np.float32), colours, (HEIGHT, WIDTH)) is None
 
 

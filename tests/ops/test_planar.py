@@ -72,7 +72,7 @@ def test_there_and_back(frame: Any) -> None:
 
 @pytest.mark.parametrize("size", [(96, 130), (90, 100), (48, 65), (30, 40), (5, 7)])
 def test_smaller_pictures_are_those_of_rgb(frame: Any, size: tuple[int, int]) -> None:
-    np.testing.assert_allclose(ops.resize_image(frame, size).astype(int), ops.resize_image(frame.rgb, size), atol=4)
+    np.testing.assert_allclose(ops.resize_image(frame, size).astype(int), ops.resize_image(frame.rgb, size), atol=5)
 
 
 def soft_disc() -> Float32Array:

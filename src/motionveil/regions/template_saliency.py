@@ -377,12 +377,13 @@ def _propagated_parts(
     box = ops.box_of(ops.to_host(opacity) > 0)
     whats = np.zeros((len(places), *opacity.shape), np.uint8)
     if box[0].stop:
-        inside = [tuple(None if each is None else ops.to_host(each)[box] for each in pair) for pair in places]
-        before, after = (np.moveaxis(ops.to_host(each), -1, 0).copy() for each in (last, key))
-        parts = {
-            part: np.stack([*propagated(inside, first, second, "mixed")[:-1], second[box]])
-            for part, (first, second) in enumerate(zip(before, after, strict=True), 1)
-        }
+        inside = [tuple(None if each is None else each[box] for each in pair) for pair in places]
+        before, after = (ops.stack([each[..., index] for index in range(each.shape[-1])]) for each in (last, key))
+        maps = [
+            ops.stack([*propagated(inside, first, second, "mixed")[:-1], second[box]])
+            for first, second in zip(before, after, strict=True)
+        ]
+        parts = dict(enumerate(ops.to_host(ops.stack(maps)), 1))
         is_known = sum(parts.values()) + np.maximum(parts[Part.HAIR], parts[Part.FACE]) >= _KNOWN
         whats[:, *box] = ops.strongest(parts) * is_known
     yield from whats
