@@ -255,12 +255,12 @@ def test_copies_are_seen() -> None:
         # And the share in which the way is lost.
         (PRESETS["paper_fast"].coverage, "first_frame", {"cpu": 3, "__float__": 10}),
         # And how much is new in a frame, if anything; and small maps, since who is missed is followed on the
-        # host: opacity, flow and parts of every frame, and what was found in each keyframe with its saliency.
-        (PRESETS["secure"].coverage, "accumulated", {"cpu": 107, "__float__": 30}),
+        # host: opacity and flow of every frame; detections, saliency, covered cells and parts of every group.
+        (PRESETS["secure"].coverage, "accumulated", {"cpu": 117, "__float__": 20}),
         # Particles live on the host: opacity, flow and heads of every frame.
-        (PRESETS["secure"].coverage, "particles", {"cpu": 143, "__float__": 30}),
+        (PRESETS["secure"].coverage, "particles", {"cpu": 151, "__float__": 10}),
         # And the descriptors in which templates are matched, once for each video.
-        (EVERYTHING, "first_frame", {"cpu": 96, "__float__": 20}),
+        (EVERYTHING, "first_frame", {"cpu": 108, "__float__": 20}),
     ],
 )
 def test_nothing_is_copied_from_the_gpu_but_what_decides(

@@ -168,3 +168,11 @@ def test_a_partly_occluded_person_is_found_once_the_one_in_front_is_painted_over
     (clip,) = People(lambda frame: boxes, pose).stream([Clip(frames, 0, (Fraction(0),))])
     assert clip.people is not None
     assert [person.joints[0, 0] for person in clip.people[0]] == [100, 130]
+
+
+def test_a_newcomer_does_not_take_the_number_of_an_occluded_person_who_is_still_detected() -> None:
+    front, newcomer = (lambda t: 222), (lambda t: 140 if t >= 30 else None)
+    detected, posed = World(lambda t: 200, front, newcomer), World(lambda t: 200 if t < 15 else None, front, newcomer)
+    clip = list(People(detected.detect, posed.pose).stream(detected.frames(31)))[-1]
+    assert clip.people is not None
+    assert {each.number: round(each.joints[0, 0]) for each in clip.people[-1]} == {1: 200, 2: 222, 3: 140}

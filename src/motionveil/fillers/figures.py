@@ -207,6 +207,6 @@ def _shaded(what: UInt8Array, table: UInt8Array, *, softness: float) -> tuple[UI
     weight = (what > 0).astype(np.float32)
     bright = (1 + _SHADE * (light - _LEVEL)) * weight
     coverage = ops.smooth(weight, _SOFT)
-    shades = ops.smooth(ops.scale_image(ops.paint(what, table), bright), _SOFT)
-    colours = ops.scale_image(shades, 1 / coverage.clip(0.02))
+    shades = ops.smooth(ops.scale_image(ops.paint(what, table), ops.as_float32(bright)), _SOFT)
+    colours = ops.scale_image(shades, np.reciprocal(coverage.clip(0.02)))
     return colours, (1.6 * (coverage - 0.5) + 0.5).clip(0, 1)

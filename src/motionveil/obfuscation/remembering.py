@@ -89,7 +89,8 @@ class CachedExtractor(_CachedNetwork):
         """Compute descriptors inside a mask (h, w), or everywhere if the extractor is not `Focusing`."""
         if not isinstance(self._network, Focusing):
             return self(frames)
-        return self._cached(lambda: self._network.within(frames, focus), _frames_key(frames), focus.tobytes())
+        network: Focusing = self._network
+        return self._cached(lambda: network.within(frames, focus), _frames_key(frames), focus.tobytes())
 
     def _in_detail(self, height: int, width: int) -> FeatureExtractor | None:
         found = self._network.in_detail(height, width) if isinstance(self._network, Detailed) else None

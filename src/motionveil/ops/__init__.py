@@ -181,7 +181,7 @@ def resize_image(image: UInt8Array, size: Size) -> UInt8Array:
     return cast(UInt8Array, cv2.resize(image, (width, height), interpolation=cv2.INTER_LINEAR))
 
 
-def resize_grey(frame: UInt8Array, size: Size) -> UInt8Array:
+def resize_grey(frame: UInt8Array | Planar, size: Size) -> UInt8Array:
     """Resize (H, W, 3) RGB to luma (height, width). Planar frames need no conversion for that."""
     return planar.resize_grey(frame, size) if isinstance(frame, Planar) else grey(resize_image(frame, size))
 

@@ -346,14 +346,14 @@ class PeopleTracker:
             return
         # This may be a person who was lost for a moment, or whose position was extrapolated while they were occluded.
         missing = [(track, track.time) for track in self._tracks if last not in track.joints]
-        missing += [(track, now - _OCCLUDED_SECONDS) for track in self._tracks if track.is_occluded]
+        missing += [(track, now - _OCCLUDED_SECONDS) for track in self._tracks if self._is_out_of_sight(track)]
         distances = _distances(missing, joints, now)
         if min(distances, default=1) < 1:
             track, _ = missing[int(np.argmin(distances))]
             if has_pose:
                 joints[:, 3] = 0  # marks the identity as uncertain, see `is_certain`
             track.update(last, now, joints, body.outline)
-            track.missed, track.has_pose = 0, has_pose
+            track.missed, track.has_pose, track.speed = 0, has_pose, np.zeros(2, np.float32)  # a jump is not motion
             return
         number, colours = self._reidentify(joints, now, image)
         track = Track(number, now, {last: joints}, {last: body.outline}, has_pose=has_pose, colours=colours)
@@ -368,6 +368,11 @@ class PeopleTracker:
         self._tracks.append(track)
         if box[5] and self._on_found is not None:
             self._on_found(number, now, box[:4] * self._scale)
+
+    def _is_out_of_sight(self, track: Track) -> bool:
+        """Whether a person is occluded, and has no box, or one that may belong to the person in front."""
+        missed = (other for other in self._tracks if other.missed)
+        return track.is_occluded and any(trunk_distance(track.last, other.last) < _NEAR for other in missed)
 
     def _reidentify(self, joints: Float32Array, now: Fraction, image: UInt8Array) -> tuple[int, Float32Array | None]:
         """Return the number and colours of a person who was recently lost nearby; otherwise a new number, and None."""
@@ -441,9 +446,9 @@ def fix_identity_switches(tracks: Sequence[Track], index: int, image: UInt8Array
         track.is_recognised &= id(track) in now and not is_near(track, tracks)
     for one, other in combinations(tracks, 2):
         smaller, larger = sorted(torso_of(track.joints[index]) for track in (one, other))
-        if larger < _SAME_SIZE * smaller and any(
-            id(track) in now and not track.is_recognised for track in (one, other)
-        ):
+        if larger > _SAME_SIZE * smaller and (one.colours is None or other.colours is None):
+            continue  # a newcomer of another size
+        if any(id(track) in now and not track.is_recognised for track in (one, other)):
             kept = sum(colour_difference(now.get(id(track)), track.colours) for track in (one, other))
             pairs = ((one, other), (other, one))
             switched = sum(colour_difference(now.get(id(track)), another.colours) for track, another in pairs)

@@ -237,15 +237,18 @@ class _Selection:
 
         In a crowd, a pose may be made up of the limbs of several people, all of whom it would uncover.
         """
-        if not self._confirmed.get(person.number):
-            overlaps = {each.number: overlap(box_of(each.joints, frame), hints) for each in people}
-            own, is_tracked = overlaps[person.number], np.max([*overlaps.values()], 0) >= _SAME_BOX
-            score, rival = (hints[each, 4].max(initial=0) for each in (own >= _SAME_BOX, (own > 0) & ~is_tracked))
-            is_clear = bool(rival < max(_CLEARER * score, _RIVAL))
-            if not is_clear and person.number not in self._confirmed:
-                self._report(person, time)
-            self._confirmed[person.number] = is_clear
-        return self._confirmed[person.number]
+        if self._confirmed.get(person.number):
+            return True
+        overlaps = {each.number: overlap(box_of(each.joints, frame), hints) for each in people}
+        own, is_tracked = overlaps[person.number], np.max([*overlaps.values()], 0) >= _SAME_BOX
+        score, rival = (hints[each, 4].max(initial=0) for each in (own >= _SAME_BOX, (own > 0) & ~is_tracked))
+        if max(score, rival) < _RIVAL:  # no evidence either way
+            return self._confirmed.get(person.number, True)
+        is_clear = bool(rival < max(_CLEARER * score, _RIVAL))
+        if not is_clear and person.number not in self._confirmed:
+            self._report(person, time)
+        self._confirmed[person.number] = is_clear
+        return is_clear
 
     def finish(self) -> None:
         """Raise OptionError if there are picks after the end of the video."""

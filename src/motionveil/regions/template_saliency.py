@@ -260,7 +260,8 @@ class KeyframeDetector:
         self._fine_at: Fraction | None = None  # time of the last keyframe at full resolution
         self._swept_at: Fraction | None = None  # and of the last one that was processed like that everywhere
         self._is_complete = False  # whether the last detections are those of such a keyframe
-        self._small: list[ops.Mask] = []  # the detections of small people at full resolution
+        self._small: list[ops.Mask] = []  # the detections of small people at full resolution since the last sweep
+        self._new: list[ops.Mask] = []  # new pixels that were not covered, since the last keyframe at full resolution
 
     def __call__(self, group: Sequence[Frame]) -> Detections:
         """Return the detections in the last frame of a group; the previous ones if it has not changed since."""
@@ -274,7 +275,12 @@ class KeyframeDetector:
         self._quarters = self._orientation(frame.image, frame.pts, cut=cut)
         is_due = self._swept_at is None or frame.pts - self._swept_at >= self._coverage.sweep_seconds
         self._is_complete = fine and is_due
-        self._last = (None if fine else self._redetect(group)) or self._detect(frame, fine=fine)
+        new = [each.new for each in group if each.new is not None and each.new.any()]
+        if new and self._last is not None and self._can_focus(frame):
+            self._new.append(np.any(new, 0) & ~pooled(ops.to_host(self._last.opacity) > 0, new[0].shape))
+        self._small = [] if self._is_complete else self._small
+        self._last = (None if fine else self._redetect(frame, new)) or self._detect(frame, fine=fine)
+        self._new = [] if fine else self._new
         self._swept_at = frame.pts if self._is_complete else self._swept_at
         self._fine_at = frame.pts if fine else self._fine_at
         return self._last
@@ -289,33 +295,22 @@ class KeyframeDetector:
         self._image = now
         return True
 
-    def _focus(self, frame: Frame, known: Sequence[ops.Mask], tallest: float = inf) -> ops.Mask | None:
-        """Where people may be in a frame, (h, w); None for everywhere.
+    def _can_focus(self, frame: Frame) -> bool:
+        """Whether parts of a frame may be skipped. That needs the detector of people, which needs upright frames."""
+        is_enabled = self._coverage.sweep_seconds > 0 and self._shows_people
+        return is_enabled and not self._is_complete and not self._quarters and frame.hints is not None
 
-        known: masks of places to include. tallest: maximum height of boxes, relative to the frame.
-        """
-        is_enabled = self._coverage.sweep_seconds and self._shows_people
-        if not is_enabled or self._is_complete or self._quarters or frame.hints is None:
+    def _redetect(self, frame: Frame, new: Sequence[ops.Mask]) -> Detections | None:
+        """Detect people where they may be, and around `new` pixels; None if the whole frame must be processed."""
+        if self._last is None or not self._can_focus(frame):
             return None
-        size, shape = (frame.image.shape[0], frame.image.shape[1]), known[0].shape
-        boxes = [*frame.hints[frame.hints[:, 4] >= _POSSIBLE], *(box_of(person.joints) for person in frame.people)]
-        focus = mask_of((box for box in boxes if box[3] - box[1] < tallest * size[0]), size, shape)
-        for mask in known:
-            focus |= pooled(mask, shape)
-        return focus
-
-    def _redetect(self, group: Sequence[Frame]) -> Detections | None:
-        """Detect people where they may be in the last frame of a group; None if the whole frame must be processed."""
-        if self._last is None or not self._coverage.sweep_seconds:
-            return None
-        new = (each.new for each in group if each.new is not None and each.new.any())
-        focus = self._focus(group[-1], [ops.to_host(self._last.saliency) > self._coverage.thresholds[0], *new])
-        found = self._detect(group[-1], focus)
+        focus = _focus(frame, [ops.to_host(self._last.saliency) > self._coverage.thresholds[0], *new])
+        found = self._detect(frame, focus)
         # Without context, more objects are mistaken for people. Only whole frames may therefore add any.
         now, before = (ops.to_host(each.opacity) >= COVERED for each in (found, self._last))
         labels = ops.pieces(now)[1][now]
         is_new = np.bincount(labels, before[now]) < np.bincount(labels) / 2
-        return None if focus is not None and is_new.any() else found
+        return None if is_new.any() else found
 
     def _detect(self, frame: Frame, focus: ops.Mask | None = None, *, fine: bool = False) -> Detections:
         image, coverage = frame.image, self._coverage
@@ -324,9 +319,10 @@ class KeyframeDetector:
         detailed = self._extractor.in_detail(*size) if fine and isinstance(self._extractor, Detailed) else None
         if detailed is not None:
             usual = ops.greatest([saliency, _heads_in(parts) * coverage.head_gain])
-            focus = self._focus(frame, [_distant(ops.to_host(usual) > _FAINT), *self._small], _FAR)
+            if self._can_focus(frame):
+                focus = _focus(frame, [_distant(ops.to_host(usual) > _FAINT), *self._small, *self._new], _FAR)
             details = self._run(detailed, image, focus)[:2]
-            self._small = [_distant(ops.to_host(details[0]) > coverage.thresholds[1])]
+            self._small += [_distant(ops.to_host(details[0]) > coverage.thresholds[1])]
             # A detection in one of the passes suffices, however small it is on the coarser grid.
             saliency, parts = (
                 ops.greatest([coarse, _coarser(fine_map, (coarse.shape[0], coarse.shape[1]))])
@@ -387,6 +383,20 @@ def _propagated_parts(
         is_known = sum(parts.values()) + np.maximum(parts[Part.HAIR], parts[Part.FACE]) >= _KNOWN
         whats[:, *box] = ops.strongest(parts) * is_known
     yield from whats
+
+
+def _focus(frame: Frame, masks: Sequence[ops.Mask], tallest: float = inf) -> ops.Mask:
+    """Unite masks with the boxes of the people and hints of a frame, on the grid of the first mask.
+
+    tallest: maximum height of boxes, relative to the frame.
+    """
+    assert frame.hints is not None
+    size, shape = (frame.image.shape[0], frame.image.shape[1]), masks[0].shape
+    boxes = [*frame.hints[frame.hints[:, 4] >= _POSSIBLE], *(box_of(person.joints) for person in frame.people)]
+    focus = mask_of((box for box in boxes if box[3] - box[1] < tallest * size[0]), size, shape)
+    for mask in masks:
+        focus |= pooled(mask, shape)
+    return focus
 
 
 def _distant(mask: ops.Mask) -> ops.Mask:
