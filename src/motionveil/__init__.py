@@ -21,7 +21,7 @@ from ._core.errors import (
     WeightsError,
 )
 
-# Importing `typing` takes time during which an interrupt of the command line would print a traceback.
+# Avoid the slow `typing` import: Ctrl-C during it would print a traceback.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ._core.types import Clip, Person, Point, VideoInfo

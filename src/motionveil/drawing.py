@@ -116,7 +116,7 @@ def contact_sheet(rows: Sequence[tuple[str, Sequence[tuple[str, UInt8Array]]]], 
 
 
 def stacked(pictures: Sequence[UInt8Array]) -> UInt8Array:
-    """Images above each other, padded to one width."""
+    """Stack images vertically, padded to the same width."""
     width = max(picture.shape[1] for picture in pictures)
     return np.vstack([np.pad(picture, [(0, 0), (0, width - picture.shape[1]), (0, 0)]) for picture in pictures])
 
@@ -161,7 +161,7 @@ class Moments:
         return index % self._every == 0
 
     def add(self, tiles: Sequence[tuple[str, UInt8Array]]) -> None:
-        """Add a moment. If there are too many, every other one is dropped, and further ones are half as frequent."""
+        """Add a moment. When full, drop every other one and halve the sampling rate."""
         self._rows.append([(text, thumbnail(picture, self._height)) for text, picture in tiles])
         if len(self._rows) > 2 * self._shown:
             self._rows = self._rows[::2]

@@ -1,4 +1,4 @@
-"""The number of threads to use, and their scheduling."""
+"""Thread counts and scheduling."""
 
 import os
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ def cores() -> int:
 
 
 def share_of_cores(processes: int) -> int:
-    """The number of cores for each of several processes that run at once, at least 1."""
+    """Cores per process when several run concurrently; at least 1."""
     return max(1, cores() // processes)
 
 

@@ -10,7 +10,7 @@ class InputError(MotionveilError):
 
 
 class NoFramesError(InputError):
-    """There is no frame in the chosen part of a source."""
+    """The selected part of the source has no frames."""
 
 
 class TruncatedError(InputError):

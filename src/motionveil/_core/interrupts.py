@@ -1,4 +1,4 @@
-"""Interrupts that are deferred during critical sections."""
+"""Defers interrupts during critical sections."""
 
 import signal
 import threading
@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
-_DEBOUNCE = 5.0  # seconds in which further interrupts are ignored, as they would disturb the clean-up
+_DEBOUNCE = 5.0  # seconds to ignore repeated interrupts, so that clean-up can finish
 
 
 class Interrupts:

@@ -19,6 +19,6 @@ class Sections:
         self._number: int | None = None
 
     def begins(self, time: Fraction) -> int | None:
-        """The number of a section at the first frame from `lead` seconds before it; None at all other frames."""
+        """Return the section number at its reset frame, `lead` seconds ahead of it; None for other frames."""
         before, self._number = self._number, max(0, int((time + self._lead) // self._length))
         return None if before == self._number else self._number

@@ -70,12 +70,12 @@ class Clip:
         opacity: (T, H, W) float32 in [0, 1], the opacity mask; None until a region sets it.
         what: For each frame, the `Part` that each cell shows, (h, w) uint8 on a grid that spans the frame; None if
             unknown.
-        people: For each frame, the people found by the detector of whole bodies; None if it did not run.
-        hints: For each frame, the boxes of that detector with any score, (n, 5) float32: x0, y0, x1, y1 in pixels, and
+        people: For each frame, the people found by the person detector; None if it did not run.
+        hints: For each frame, that detector's boxes regardless of score, (n, 5) float32: x0, y0, x1, y1 in pixels, and
             the score in [0, 1]. None if it did not run.
 
     Raises:
-        OptionError: If the frames have another shape or type, or their number differs from that of `pts`.
+        OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
     """
 
     frames: UInt8Array
@@ -111,9 +111,9 @@ class Colours:
     """The colour description of video with more than 8 bits, high dynamic range, or a wide gamut.
 
     Attributes:
-        primaries: Number in ITU-T H.273.
-        transfer: Number in ITU-T H.273.
-        mastering: Of the mastering display: x and y of red, green, blue and white, then minimum and maximum nits.
+        primaries: ITU-T H.273 code point.
+        transfer: ITU-T H.273 code point.
+        mastering: Mastering display metadata: x and y of red, green, blue and white, then minimum and maximum nits.
         light: Maximum content light level and maximum frame-average light level, in nits.
     """
 
@@ -144,7 +144,7 @@ class VideoInfo:
     """True for cameras and network streams, which have no known end and can be read only once."""
     has_audio: bool = False
     sample_aspect_ratio: Fraction = Fraction(1)
-    """Width by height of a displayed pixel. Frames are not rescaled, so a writer has to pass this on."""
+    """Pixel aspect ratio (width / height). Frames are not rescaled, so a writer has to pass this on."""
     start: Fraction = Fraction(0)
     """Start of the read window, in seconds; time 0 of the output."""
     colours: Colours | None = None

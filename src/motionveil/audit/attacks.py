@@ -16,7 +16,7 @@ from .._core.types import Float32Array, UInt8Array
 from ..flow import DISFlow
 
 Colour = tuple[int, int, int]  # red, green and blue from 0 to 255
-GREY: Colour = (115, 115, 115)  # the colour of the floor for unknown methods
+GREY: Colour = (115, 115, 115)  # floor colour for unknown methods
 Candidate = tuple[str, UInt8Array]  # description of the settings, and the recovered targets (K, H, W, 3) uint8
 Motion = tuple[list[Float32Array], list[Float32Array]]  # flow (h, w, 2) from each frame to the next, and back
 
@@ -26,11 +26,11 @@ class Evidence:
     """What the attacker has; never the original."""
 
     frames: UInt8Array  # (T, H, W, 3), the output
-    altered: ops.Mask  # (T, H, W), where it was altered, which is visible in the output
+    altered: ops.Mask  # (T, H, W), altered pixels; an attacker can tell these from the output
     targets: list[int]  # indices of the K frames to recover, with the help of the others
     opacity: Float32Array | None = None  # (K, H, W) of the targets, for attackers who know the seed
     filling: UInt8Array | None = None  # (K, H, W, 3) of the targets, for attackers who know the seed
-    blank: Colour | None = GREY  # the colour of the floor, see `blank_colour`
+    blank: Colour | None = GREY  # floor colour, see `blank_colour`
 
     @cached_property
     def motion(self) -> Motion:
@@ -38,7 +38,7 @@ class Evidence:
         return _motion(self.frames)
 
     def flattened(self) -> Evidence:
-        """A copy without information: altered areas have a single colour. What an attack recovers from it is the floor.
+        """A copy with altered areas set to a flat colour. Attacking it gives the baseline score (the floor).
 
         If there is no such colour, altered areas are blurred so strongly that outlines and faces disappear.
         """
@@ -63,7 +63,7 @@ def _motion(frames: UInt8Array) -> Motion:
 
 
 def _aligned(frames: UInt8Array, motion: Motion, target: int, reach: int | None = None) -> UInt8Array:
-    """Warp frames to one of them along the motion: up to `reach` before it and after it, or all."""
+    """Align frames to a reference frame by optical flow: up to `reach` on either side, or all."""
     size = (frames.shape[1], frames.shape[2])
     grid = ops.pixel_grid(*size)
     before: list[UInt8Array] = []
@@ -84,7 +84,7 @@ def _mean(frames: UInt8Array) -> UInt8Array:
 def _amplified(setting: str, frames: UInt8Array, blank: Colour | None) -> Iterator[Candidate]:
     """Amplify the difference of frames from the mean colour of the noise.
 
-    That undoes blending with noise that was averaged out, of an opacity of 1/3, 0.6 and 0.8.
+    Once the noise is averaged out, this undoes blending at opacities 1/3, 0.6 and 0.8.
     """
     mean, levels = np.array(blank or GREY), np.arange(256)[:, None]
     for factor in (1.5, 2.5, 5.0):
@@ -165,12 +165,12 @@ def gaussian_kernel(sigma: float, width: int | None, short_side: int) -> Float32
     return np.asarray(kernel / kernel.sum(), np.float32)
 
 
-# Power of noise relative to the image at one cycle per 16 pixels; increases with the square of the frequency.
+# Noise-to-signal power ratio at one cycle per 16 pixels; grows quadratically with frequency.
 _NOISE = (3e-4, 3e-3, 3e-2)
 
 
 def wiener(picture: Float32Array, kernel: Float32Array, noises: Sequence[float] = _NOISE) -> Iterator[UInt8Array]:
-    """Invert a blur by the Wiener filter (Gonzalez & Woods, Eq. 5.8-6), for several powers of noise.
+    """Wiener deconvolution (Gonzalez & Woods, Eq. 5.8-6) at several noise levels.
 
     Assumes that the power spectrum of images falls with the square of the frequency, and that codec and rounding add
     white noise. kernel: see `gaussian_kernel`.
@@ -244,7 +244,7 @@ def _interpolated(frame: UInt8Array, cells: tuple[int, int]) -> UInt8Array:
 
 
 def depixelate(evidence: Evidence) -> Iterator[Candidate]:
-    """Interpolate between the averages of cells, of single frames and of all frames along the motion."""
+    """Interpolate between cell averages, both per frame and across motion-aligned frames."""
     frames, targets, altered = evidence.frames, evidence.targets, evidence.altered
     height, width = frames.shape[1:3]
     middle = targets[len(targets) // 2]
@@ -263,7 +263,7 @@ def depixelate(evidence: Evidence) -> Iterator[Candidate]:
 
 
 def subtract_noise(evidence: Evidence) -> Iterator[Candidate]:
-    """Subtract known noise: compute pixels up to several opacities, and interpolate the others."""
+    """Subtract known noise: solve for pixels up to each of several opacity limits, and interpolate the rest."""
     assert evidence.opacity is not None
     assert evidence.filling is not None
     frames = evidence.frames[evidence.targets]

@@ -12,11 +12,11 @@ from .._core.errors import InputError
 from ..outputs.output_paths import side_paths
 from ..video import IMAGE_SUFFIXES, Contents, Tag, images_in, images_matching, is_pattern, read_contents
 
-_MAX_FILES = 300  # maximum number of images of a sequence to examine, evenly spaced
+_MAX_FILES = 300  # maximum images to examine per sequence, evenly spaced
 
 
 class Finding(NamedTuple):
-    """Something that was found in a file."""
+    """One piece of metadata or extra content found in a file."""
 
     kind: str  # its subject, for instance gps or date
     level: Literal["reveals", "harmless"]  # whether it can reveal a person, a place, a time or a device
@@ -83,7 +83,7 @@ def _merged(contents: Sequence[Contents]) -> list[Finding]:
         return list(counts)
     merged: dict[tuple[str, str], tuple[Finding, int]] = {}
     for finding, count in counts.items():
-        # Values differ between images: one sentence for all that begin alike is enough.
+        # Values differ between images, so merge messages with the same prefix.
         key = finding.kind, finding.text.partition(":")[0]
         first, number = merged.get(key, (finding, 0))
         merged[key] = first, number + count
@@ -154,7 +154,7 @@ _KINDS = (
         r"encoder|encod(ed|ing)[-_ ]?(with|tool)|creatortool|brand|vendor", re.IGNORECASE)),
     ("date", re.compile(r"date|time|year|tdr|tyer", re.IGNORECASE)),
 )  # fmt: skip
-"""Kind → pattern for the name of a tag. The first match counts."""
+"""Kind → tag name pattern. The first match wins."""
 _POSITION = re.compile(r"^[+-]\d{1,2}\.\d+[+-]\d{1,3}\.\d+")  # the beginning of an ISO 6709 position
 _ENCODERS = re.compile(
     r"lav[fc][\d.]*( [\w-]+)?|"
@@ -172,7 +172,7 @@ _STANDARD = {
         r"avi[fs])+", re.IGNORECASE),
     "vendor_id": re.compile(r"\[0\]\[0\]\[0\]\[0\]|FFMP"),
 }  # fmt: skip
-"""Tag → values that standards and common software give it. Others belong to vendors of cameras."""
+"""Tag → values written by standards and common software. Other values are vendor-specific."""
 
 
 def _kind(tag: Tag) -> str:
@@ -192,7 +192,7 @@ def _kind(tag: Tag) -> str:
 
 
 def _other_files(path: str | Path) -> Iterator[Finding]:
-    """Find files in an output folder that are not its images. Those of file managers may contain thumbnails."""
+    """Find stray files in an output folder. File managers' caches may contain thumbnails."""
     if not is_pattern(path) and Path(path).is_dir():
         names = sorted(p.name for p in Path(path).iterdir() if p.suffix.lower() not in IMAGE_SUFFIXES)
         if names:

@@ -16,7 +16,7 @@ from ..detection.people import non_maximum_suppression
 from ..models.engine import load_network
 from ..models.weights import find_weights
 
-EVERYBODY = "everybody"  # the kind of detectors of whole people; they run on the original only
+EVERYBODY = "everybody"  # `kind` of person detectors, which run on the original only
 
 
 class Detector(Protocol):
@@ -67,7 +67,7 @@ class YuNet(Detector):
 
 
 class PeopleDetector(Detector):
-    """A detector of the Hugging Face hub, to check independently that all people are covered. See `HubDetector`."""
+    """A Hugging Face Hub detector, used as an independent check of coverage. See `HubDetector`."""
 
     kind = EVERYBODY
 

@@ -23,12 +23,12 @@ from .detectors import EVERYBODY, Detector
 from .footage import SMALLEST, Excerpt, ExcerptChooser, Pair, PairReader, hidden_area, shares
 
 REPLACED = 0.9  # minimum fraction of a part that must be replaced in a frame; otherwise the frame belongs to a gap
-SAME = 0.3  # minimum intersection over union at which two boxes count as the same object
+SAME = 0.3  # IoU threshold for matching two boxes
 _ABSENCE = Fraction(1, 2)  # seconds without a part after which a gap ends; shorter absences are detection errors
-_MAX_FRAMES = 2000  # to examine for coverage; long videos have more, at least one per `_MAX_INTERVAL` seconds
+_MAX_FRAMES = 2000  # frames sampled for coverage; long videos get at least one per `_MAX_INTERVAL` seconds
 _MAX_INTERVAL = 0.2
 _MAX_DETECTOR_FRAMES = 600
-_NUM_READ_FRAMES = 12  # approximate number of frames in which words are read
+_NUM_READ_FRAMES = 12  # approximate number of frames to run OCR on
 
 
 class PartFinder:
@@ -53,13 +53,13 @@ class PartFinder:
 class Coverage:
     """How much of each body part is replaced, over all examined frames in which it was found.
 
-    If a frame shows a part several times, as with two people, the one that is replaced least counts. step: seconds
-    between examined frames.
+    If a frame shows a part several times, as with two people, the least covered instance counts. step: seconds between
+    examined frames.
     """
 
     def __init__(self, names: Sequence[str], step: Fraction) -> None:
         self.names, self.num_examined, self._step = names, 0, step
-        # Part → share that is replaced, number and time of each frame; and share, time and picture of the worst one.
+        # Per part: (coverage, index, time) of each frame, and (coverage, time, image) of the worst.
         self._seen: dict[str, list[tuple[float, int, Fraction]]] = {}
         self.worst: dict[str, tuple[float, Fraction, UInt8Array]] = {}
 
@@ -86,7 +86,7 @@ class Coverage:
             self.worst[name] = share, pair.pts, _uncovered(pair, mask, replaced)
 
     def figures(self) -> dict[str, dict[str, Any]]:
-        """The figures for the report, by part that was found."""
+        """Report metrics for each detected part."""
         rows = {}
         for name in (*self.names, EVERYBODY):
             if seen := self._seen.get(name):
@@ -127,7 +127,7 @@ def _uncovered(pair: Pair, mask: ops.Mask, replaced: ops.Mask) -> UInt8Array:
 
 
 def middle_of(box: Float32Array, size: tuple[int, ...]) -> ops.Mask:
-    """The ellipse in the middle of a person's box that shows nothing but the person, (height, width) bool."""
+    """The central ellipse of a person's box, which excludes background; (height, width) bool."""
     middle, sides = (box[:2] + box[2:4]) / 2, box[2:4] - box[:2]
     across, down = np.maximum(1, sides * ((0.3, 0.6) if sides[0] < sides[1] else (0.6, 0.3)) / 2)
     rows, columns = np.ogrid[: size[0], : size[1]]
@@ -136,15 +136,15 @@ def middle_of(box: Float32Array, size: tuple[int, ...]) -> ops.Mask:
 
 @dataclass
 class Rate:
-    """How often something is found again."""
+    """Re-detection counts."""
 
-    frames: int = 0  # examined frames in which it is found in the original
-    redetected: int = 0  # those of them in which it is found and visible at the same place in the output
+    frames: int = 0  # examined frames with a detection in the original
+    redetected: int = 0  # of those, frames where it is also detected and visible at that spot in the output
     false_positives: int = 0  # other detections in the output, such as noise that resembles a face, over all frames
 
     @property
     def rate(self) -> float | None:
-        """The fraction of frames in which it is found again; None if it never occurs."""
+        """The re-detection rate; None if the original has no detections."""
         return self.redetected / self.frames if self.frames else None
 
 
@@ -185,7 +185,7 @@ class Redetection:
                 self.faces = sorted(self.faces, key=lambda face: -face[0])[:3]
 
     def figures(self) -> dict[str, Any]:
-        """The figures for the report."""
+        """Report metrics."""
         faces = self.kinds.get("face", Rate())
         return {
             "face_rate": faces.rate,
@@ -235,7 +235,7 @@ def read_words(frame: UInt8Array) -> list[Word]:
     if program is None:
         raise DependencyError("Tesseract is not installed; install it, on Debian with: apt install tesseract-ocr")
     height, width = frame.shape[:2]
-    scale = min(4.0, max(1.0, 1080 / min(height, width)))  # letters need some twenty rows
+    scale = min(4.0, max(1.0, 1080 / min(height, width)))  # letters must be about 20 pixels tall
     image = drawing.encode_image(ops.resize_image(frame, (round(height * scale), round(width * scale))), ".png")
     done = subprocess.run(  # sparse text; as a table with a header
         [program, "stdin", "stdout", "--psm", "11", "tsv"],
@@ -254,17 +254,17 @@ def read_words(frame: UInt8Array) -> list[Word]:
 
 
 class Reading:
-    """In how many frames the original shows hidden words, and one of them can still be read in the output.
+    """Counts frames with words to hide, and those in which a word is still legible in the output.
 
-    everywhere: whether all words were to be hidden, and not only those where something was replaced.
+    everywhere: whether all text should be hidden, not just text in replaced areas.
     """
 
     def __init__(self, *, everywhere: bool = False) -> None:
         self.everywhere, self.rate = everywhere, Rate()
-        self.not_run: str | None = None  # why nothing could be read
+        self.not_run: str | None = None  # why OCR was skipped
 
     def add(self, pair: Pair) -> None:
-        """Read a frame."""
+        """Run OCR on a frame."""
         if self.not_run is not None or not (self.everywhere or pair.altered.any()):
             return
         try:
@@ -281,7 +281,7 @@ class Reading:
         )
 
     def figures(self) -> dict[str, Any]:
-        """The figures for the report."""
+        """Report metrics."""
         missing = None if self.rate.frames else "no hidden words were read in the original"
         return {"frames": self.rate.frames, "rate": self.rate.rate, "not_run": self.not_run or missing}
 
@@ -304,7 +304,7 @@ class Measures(NamedTuple):
 
 
 def strides(expected: int | None, rate: float) -> tuple[int, int]:
-    """The strides of frames that are examined for coverage, and by detectors. The second is a multiple of the first.
+    """Frame strides for coverage and for detectors. The second is a multiple of the first.
 
     expected: number of frames; None if unknown. rate: frames per second.
     """
@@ -323,11 +323,11 @@ def measure(
 ) -> Measures:
     """Read original and output once, and select the excerpts for all other measurements.
 
-    requested: names of the parts that were to be hidden, and are attacked. all_words: see `Reading`. on_progress: is
-    called with the fraction that is done.
+    requested: names of the parts to hide, which the attacks target. all_words: see `Reading`. on_progress: called with
+    the fraction complete.
     """
     finder = finder or PartFinder()
-    # If only areas were to be hidden, all people in them count.
+    # If only areas were requested, count everyone inside them.
     attacked = [i for i, name in enumerate(finder.names) if name in requested] or list(range(len(finder.names)))
     stride, detector_stride = strides(footage.expected, float(footage.info.frame_rate))
     coverage = Coverage(finder.names, stride / footage.info.frame_rate)
@@ -339,7 +339,7 @@ def measure(
         found = []
         for each in detectors:
             before = each(pair.original)
-            # Detectors of whole people are needed for coverage only, so they skip the output.
+            # Person detectors are only needed for coverage, so skip them on the output.
             found.append((each.kind, before, before[:0] if each.kind == EVERYBODY else each(pair.output)))
         return replace(pair, detections=found)
 

@@ -34,8 +34,8 @@ class KnownMethod:
     preset: Preset
     where: Where
     window: Window = field(default_factory=Window)
-    seeded: bool = False  # whether the seed of its noise was chosen, and may be known
-    is_from_manifest: bool = False  # run manifests do not contain the folders of files
+    seeded: bool = False  # whether the noise used a fixed seed, which an attacker may know
+    is_from_manifest: bool = False  # run manifests omit directories from paths
     doubts: tuple[Doubt, ...] = ()  # moments at which the method may have missed somebody
     library: TemplateLibrary | None = None  # the templates of `where`; None for those of `default_library`
 
@@ -77,13 +77,13 @@ class KnownMethod:
 
     @property
     def attributes(self) -> frozenset[str]:
-        """Names of the templates that were to be hidden."""
+        """Names of the templates to hide."""
         library = self.library or default_library()
         return frozenset(library.names(self.where.hide) if self.where.needs_templates else ())
 
     @property
     def spares(self) -> bool:
-        """Whether some of what its names refer to was to stay visible, which the audit cannot distinguish."""
+        """Whether some matches were left visible on purpose. The audit cannot tell those from misses."""
         where = self.where
         exceptions = (where.only_in, where.except_areas, where.except_masks, where.leave_out)
         return where.inverse or where.keeps_people or any(exceptions)

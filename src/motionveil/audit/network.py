@@ -32,8 +32,8 @@ def _block(inputs: int, outputs: int) -> nn.Sequential:
 class InversionUNet(nn.Module):
     """A small U-Net (Ronneberger et al., MICCAI 2015): (n, 10, h, w) in [-1, 1] to images (n, 3, h, w).
 
-    For speed, it processes blocks of 2x2 pixels. Its last channel blends input and prediction, so that it can correct
-    blur as well as replace noise.
+    For speed, it processes blocks of 2x2 pixels. Its last channel blends input and prediction, so that it can both
+    deblur and replace noise.
     """
 
     def __init__(self, width: int) -> None:
@@ -99,7 +99,7 @@ def train(
 def _crop(
     inputs: UInt8Array, original: UInt8Array, size: int, generator: np.random.Generator
 ) -> tuple[UInt8Array, UInt8Array]:
-    """A random crop that contains altered pixels, if there are any. Mirrored with a probability of one half."""
+    """A random crop containing altered pixels, if any. Flipped with probability 0.5."""
     height, width = original.shape[:2]
     rows, columns = np.nonzero(inputs[9])
     pick = generator.integers(max(1, len(rows)))

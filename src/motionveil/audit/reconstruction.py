@@ -1,4 +1,4 @@
-"""Runs attacks on excerpts, and compares the results with those of the same attacks on a single colour, the floor."""
+"""Runs attacks on excerpts and compares each with its baseline on a flat colour (the floor)."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ from .method import Remake
 # Frames are downsampled to this before attacks. Faces and clothes are recognisable, and finer detail only lowers PSNR.
 SHORT_SIDE = 320
 _TRAINED_SIDE = 160
-_WITHIN = 10  # maximum time in seconds at which excerpts may end if the method has to run from the start of the video
+_WITHIN = 10  # excerpts must end within this many seconds if the method has to be rerun from the start
 
-OnProgress = Callable[[float], None]  # called with the fraction that is done
+OnProgress = Callable[[float], None]  # called with the fraction complete
 
 
 class Scene(NamedTuple):
     """An excerpt as used by an attack, with K target frames."""
 
     evidence: Evidence  # what the attacker has
-    floor: Evidence  # the same without information, see `Evidence.flattened`
+    floor: Evidence  # baseline evidence, see `Evidence.flattened`
     original: UInt8Array  # (K, H, W, 3), for the evaluation only
     output: UInt8Array  # (K, H, W, 3)
     core: ops.Mask  # (K, H, W), where recoveries are evaluated
@@ -49,15 +49,15 @@ class Scene(NamedTuple):
 
 @dataclass(frozen=True)
 class AttackerTraining:
-    """Settings for training the attacker, and the floor in the same way. Reproducible if `seconds` is None."""
+    """Training settings for the attacker and its baseline. Reproducible if `seconds` is None."""
 
     steps: int = 600
     seconds: float | None = 180.0  # maximum training time
     width: int = 24  # channels of the first layer
     crop: int = 96  # side of the training crops in pixels
     batch: int = 8  # crops per step
-    learning_rate: float = 2e-3  # at the beginning
-    seed: int = 0  # of the initialisation and the order of crops
+    learning_rate: float = 2e-3  # initial value
+    seed: int = 0  # for initialisation and crop order
 
 
 @dataclass(frozen=True)
@@ -66,7 +66,7 @@ class Case:
 
     excerpts: Sequence[Excerpt]
     targets: int = 4  # number of frames to recover per excerpt
-    blank: Colour | None = GREY  # the colour of the floor, see `blank_colour`
+    blank: Colour | None = GREY  # floor colour, see `blank_colour`
     remake: Remake | None = None  # the method, for attacks that run it again
     clips: Callable[[], Iterable[Clip]] | None = None  # reads the original from its start, for the same attacks
     training: Sequence[Excerpt] = ()  # of other videos, see `training_excerpts`
@@ -222,7 +222,7 @@ def training_excerpts(
 ) -> list[Excerpt]:
     """Create training data for the trained attacker: other videos, obfuscated by the same method with other seeds.
 
-    Returns three consecutive frames out of `every` so many. on_progress: called with the number of processed videos.
+    Returns three consecutive frames per `every` frames. on_progress: called with the number of processed videos.
     """
     excerpts = []
     for number, clips in enumerate(videos):
@@ -246,13 +246,13 @@ Recover = Callable[[Evidence], Iterator[Candidate]]  # yields the same settings 
 class Attack(NamedTuple):
     """A reconstruction attack. prepare: creates its scenes; raises a MotionveilError if something is missing."""
 
-    summary: str  # one sentence for readers without technical background
+    summary: str  # one sentence for non-technical readers
     recover: Recover
     prepare: Callable[[Case, OnProgress], list[Scene]] = lambda case, _: case.scenes
 
 
 def _keep(setting: str) -> Recover:
-    """The evidence itself, which `Attack.prepare` has recovered, if at all."""
+    """Pass the evidence through; any recovery happens in `Attack.prepare`."""
     return lambda evidence: iter([(setting, evidence.frames[evidence.targets])])
 
 
@@ -312,7 +312,7 @@ class RecoveredFrames(NamedTuple):
     original: UInt8Array
     output: UInt8Array
     recovered: UInt8Array  # outside altered areas, it shows the output
-    floor_recovered: UInt8Array  # the result of the same attack without information
+    floor_recovered: UInt8Array  # the same attack's result on the baseline
     core: ops.Mask
 
     @property
@@ -325,7 +325,7 @@ class RecoveredFrames(NamedTuple):
 
 @dataclass(frozen=True)
 class Recovery:
-    """What an attack recovered of the core with its best settings, and without information (the floor)."""
+    """An attack's best reconstruction of the core, and its baseline (the floor)."""
 
     psnr: float = float("nan")  # in dB, over all core pixels of all excerpts
     floor_psnr: float = float("nan")
@@ -334,7 +334,7 @@ class Recovery:
     setting: str = ""
     floor_setting: str = ""
     moments: tuple[RecoveredFrames, ...] = ()
-    not_run: str | None = None  # why there are no figures
+    not_run: str | None = None  # why the attack was skipped
 
     @property
     def gain(self) -> float:
@@ -342,7 +342,7 @@ class Recovery:
         return self.psnr - self.floor_psnr
 
     def figures(self) -> dict[str, Any]:
-        """The figures for the report."""
+        """Report metrics."""
         names = ["psnr", "floor_psnr", "gain", "ssim", "floor_ssim"]
         names += ["setting", "floor_setting"] if self.not_run is None else ["not_run"]
         return {name: getattr(self, name) for name in names}
@@ -368,7 +368,7 @@ def reconstruct(
         return recovery
 
     try:
-        _ = case.scenes  # before several attacks create them at once
+        _ = case.scenes  # fill the cache before the threads race for it
     except OptionError as reason:
         return dict.fromkeys(names, Recovery(not_run=str(reason)))
     # Filters run concurrently, one per core; training uses all cores.
@@ -396,7 +396,7 @@ def _best(
 ) -> tuple[float, str, list[UInt8Array]]:
     """Find the settings that recover most over all scenes. Returns PSNR, settings and images.
 
-    The choice uses the original, in favour of the attacker.
+    Settings are chosen against the ground truth, which favours the attacker.
     """
     best: tuple[float, str, list[UInt8Array]] | None = None
     # All excerpts advance in parallel, so that only the best frames are kept.

@@ -21,7 +21,7 @@ from .measures import REPLACED, Measures
 from .reconstruction import Recovery
 
 PAGE, DATA = "report.html", "report.json"
-_MOST = 6  # maximum number of images of uncovered parts, and of moments of doubt
+_MOST = 6  # maximum images each for uncovered parts and flagged moments
 
 
 class Picture(NamedTuple):
@@ -132,7 +132,7 @@ def _recovered(name: str, recovery: Recovery) -> Picture:
 
 
 def doubts_of(doubts: Sequence[Doubt], original: str | Path, output: str | Path, window: Window) -> list[Picture]:
-    """Original and output at the first moments of doubt, with a box around the area."""
+    """Original and output at the first flagged moments, with a box around the area."""
     shown = []
     for doubt in doubts[:_MOST]:
         at = float(doubt.time)

@@ -9,13 +9,13 @@ from .measures import REPLACED
 Level = Literal["leak", "weak", "good", "note"]  # reveals identity, may reveal it, an attack failed, or neither
 Reason = tuple[Level, str]
 
-MAX_GAP = 0.1  # maximum time in seconds for which less than `REPLACED` may be covered
-MAX_GAIN = 1.0  # maximum gain in dB of an attack that counts as failed
-_MAX_LEARNED_GAIN = 3.0  # for trained networks: two without information differ by up to 2.7 dB on one clip
+MAX_GAP = 0.1  # seconds that coverage may stay below `REPLACED`
+MAX_GAIN = 1.0  # an attack that gains at most this many dB has failed
+_MAX_LEARNED_GAIN = 3.0  # for trained networks: two baselines differ by up to 2.7 dB on one clip
 _LEAK = 3.0  # minimum gain in dB that reveals identity; twice as much for trained networks
 _MIN_WORST = 0.5  # minimum fraction that must be covered in each frame: one frame is enough to recognise a person
-_MAX_P_VALUE = 0.1  # maximum p-value of a recognition that counts as such, see `Gallery.recognise`
-_CHANCE_P_VALUE = 0.19  # minimum p-value of one that counts as chance; among five persons, every fifth guess is right
+_MAX_P_VALUE = 0.1  # significance level for a recognition, see `Gallery.recognise`
+_CHANCE_P_VALUE = 0.19  # p-values from here up count as chance; with five people, one guess in five is right
 
 _HEADLINES: dict[Level, str] = {  # by level, the most severe first
     "leak": "This video should not be released as it is.",
@@ -34,7 +34,7 @@ _LIMITS = (
 
 
 def judge(report: Mapping[str, Any]) -> dict[str, Any]:
-    """Judge the figures of a report. Never claims more than was measured.
+    """Judge a report's metrics. Never claims more than was measured.
 
     Returns:
         The field `verdict` of the report, see docs/audit.md. Its level is that of the most severe reason.
@@ -62,7 +62,7 @@ def judge(report: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _requested(report: Mapping[str, Any]) -> dict[str, Any]:
-    """The coverage of attributes that were to be hidden and occur in the original."""
+    """Coverage of the requested attributes that occur in the original."""
     return {name: row for name, row in report["coverage"].items() if row["asked"]}
 
 
@@ -119,7 +119,7 @@ def _coverage(report: Mapping[str, Any]) -> Iterator[Reason]:
         # In a single frame, noise occasionally resembles something small.
         brief = gap < 1.5 * report["coverage_step_s"] and worst >= _MIN_WORST
         if not brief and (gap > MAX_GAP or worst < _MIN_WORST):
-            # Areas that were to stay visible count as uncovered here.
+            # Areas left visible on purpose count as uncovered here.
             yield (
                 "weak" if report["spares"] else "leak",
                 f"{name}: less than {REPLACED:.0%} was covered for {gap:.2f} s in a row; in the worst frame ({at}), "
@@ -149,9 +149,9 @@ def _reidentification(report: Mapping[str, Any]) -> Iterator[Reason]:
         for what, (rate, p_value, nearer) in shown.items():
             if rate is None:
                 continue
-            # Halfway from guessing to certainty is a leak unless due to chance; less may be a colour.
+            # Halfway from chance to certainty is a leak, if significant; less may be colour alone.
             share = (rate - chance) / (1 - chance)
-            # Uninformative crops of one clip are similar: together they are one guess.
+            # Uninformative crops from one clip are correlated, so they count as one guess.
             p_value = max(p_value, chance)
             if share <= 0.25:
                 low_rates.append(rate)

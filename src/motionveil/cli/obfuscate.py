@@ -76,7 +76,7 @@ def _person(text: str) -> Pick | int:
 
 
 def _statistics(text: str) -> str:
-    """The same text, if it names or gives colour statistics."""
+    """Validate a colour statistics name or value, and return it unchanged."""
     if text != "video":
         statistics_of(text)
     return text
@@ -229,7 +229,7 @@ def _batch_settings(options: Mapping[str, Any]) -> BatchSettings:
 
 
 def _others_given(*names: str) -> list[str]:
-    """The options on the command line, except for these, that say what to hide and how."""
+    """The obfuscation options given on the command line, apart from these."""
     context = click.get_current_context()
     panels = ("Regions", "Coverage", "Detection", "Stand-ins", "Noise", "Feature network", "Optical flow", "Research")
     others = ("hide", "areas", "smallest_person", "filler", "audio")
@@ -320,7 +320,7 @@ def _audit(source: str | Path | int, result: Result, settings: BatchSettings, *,
 
 
 def _list_skipped(skipped: Mapping[Path, str]) -> None:
-    """List the files that were skipped in a folder, those that are no videos by type only."""
+    """List a folder's skipped files. Non-video files are listed by type only."""
     for reason in dict.fromkeys(skipped.values()):
         paths = [path for path, why in skipped.items() if why == reason]
         listed = [str(path) for path in paths]

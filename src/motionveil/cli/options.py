@@ -45,13 +45,13 @@ class Number(click.ParamType[Any]):
 
 
 class Whole(Number):
-    """A whole number from `least` to `most`."""
+    """An integer from `least` to `most`."""
 
     kind, parse = "a whole number", int
 
 
 def parsed(name: str, read: Callable[[str], Any]) -> click.ParamType[Any]:
-    """An option type for text that a function reads. Its ValueErrors are shown. name: as in the help text."""
+    """Wrap a parser as an option type that shows its ValueErrors to the user. name: shown in the help."""
     kind = FuncParamType(read)
     kind.name = name
     return kind
@@ -180,7 +180,7 @@ SEED = panel("Research")("--seed", type=Whole(0, 2**64 - 1), help="Make the nois
 
 
 def make(kind: Callable[..., Made], options: Mapping[str, Any], **others: Any) -> Made:
-    """Create a dataclass from the options that are named like its fields, and from others, which take precedence."""
+    """Build a dataclass from the options that match its fields. Explicit overrides take precedence."""
     same = {name: options[name] for name in inspect.signature(kind).parameters if name in options}
     return kind(**{**same, **others})
 
@@ -200,7 +200,7 @@ def _exact(rate: float) -> Fraction:
 
 
 def preset_of(options: Mapping[str, Any], preset: Preset | None = None) -> Preset:
-    """The preset of --preset, or this one, with all options of the method that were given.
+    """Apply the given method options to `preset`, or to the one that --preset names.
 
     Raises:
         OptionError: If the filler has no such option, or it is given twice.
@@ -221,7 +221,7 @@ def preset_of(options: Mapping[str, Any], preset: Preset | None = None) -> Prese
     coverage = replace(preset.coverage, **given("margin", "hold", "keyframe_every", "recheck", "match_first"))
     if options.get("thresholds") is not None:
         coverage = coverage.with_thresholds(*options["thresholds"])
-    # Options of noise select it, unless there is another filler.
+    # Noise options imply the noise filler, unless another was chosen.
     single = given("grain", "transport", "statistics", "palette", "shading", "face_motion", "same_colours")
     filler: tuple[str, dict[str, Any]] = options.get("filler") or (preset.with_options(**single).filler, {})
     name, settings = filler

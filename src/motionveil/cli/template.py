@@ -38,7 +38,7 @@ from ..video import read_picture
 from .options import NAMES, PAIR, SECONDS, feature_options, preset_of
 from .terminal import say
 
-_TOO_MUCH = 0.25  # share of an image from which a template matches too much of it
+_TOO_MUCH = 0.25  # a template that matches this fraction of an image is too broad
 _IMAGE = click.option("--image", type=click.Path(path_type=Path), required=True, help="Image or video to search.")
 _TIME = click.option(
     "--time", type=SECONDS, default=0.0, metavar="SECONDS", help="Time in the video. Default: its first frame."
@@ -146,7 +146,7 @@ def add(name: str, image: Path | None, descriptor: Path | None, overwrite: bool,
 
 
 def _pick_point(picture: UInt8Array, name: str) -> Point:
-    """Let the user click on a point in the browser. Raises OptionError if there is nobody to click, or no studio."""
+    """Let the user pick a point in the browser. Raises OptionError without a terminal or the studio."""
     if sys.stdin.isatty():  # a script would wait forever
         with suppress(ImportError):
             from ..studio.server import pick_point  # slow to import, and optional

@@ -21,16 +21,16 @@ from .focus import index_of, pooled, tiles, windows
 
 ASSETS = Path(__file__).resolve().parents[1] / "assets"
 ENCODER_PATH, SIGNS_PATH = ASSETS / "parts_encoder.onnx", ASSETS / "signs_encoder.onnx"
-MULTIPLE = 32  # the parts encoder downsamples its input five times by two
+MULTIPLE = 32  # the parts encoder halves its input five times
 _STRIDE = 4  # pixels of its input per descriptor
 PERSON = 40  # minimum height of a detectable person, in pixels of the network's input
 _DETAIL, _MAX_DETAIL = 1080, 4320  # default and maximum short side of the high-resolution pass
-_UPRIGHT = 0.9  # cosine that upright people often reach, and hardly anything else does
+_UPRIGHT = 0.9  # cosine threshold that upright people often reach and little else does
 _COARSE, _FINE = 0.2, 0.15  # confidence thresholds for detections of a coarse level, and for confirming them
 _CONFIRMED = 0.25  # minimum fraction of the cells of a coarse detection that the finer level must confirm
-_SIGNS_MULTIPLE, _SIGNS_LARGEST = 16, 1080  # of the signs encoder's input: its sides are multiples; maximum short side
-_REDUCTIONS, _MIN_REDUCED = (2, 4), 160  # further scales at which large letters are found, and their minimum short side
-_TEXT, _PLATE = 0.5, 0.1  # probability thresholds for text, and for taking a whole piece of text for a number plate
+_SIGNS_MULTIPLE, _SIGNS_LARGEST = 16, 1080  # signs encoder input: size multiple, maximum short side
+_REDUCTIONS, _MIN_REDUCED = (2, 4), 160  # extra scales for large letters, and their minimum short side
+_TEXT, _PLATE = 0.5, 0.1  # probability thresholds for text, and for relabelling a text region as a number plate
 _MAX_ASPECT = 4  # maximum aspect ratio of frames that vision transformers process at the configured short side
 
 
@@ -83,7 +83,7 @@ class Detailed(Protocol):
     """An extractor that can also process frames at a higher resolution."""
 
     def in_detail(self, height: int, width: int) -> FeatureExtractor | None:
-        """An extractor of the same descriptors at full resolution for frames of this size; None if not higher."""
+        """A compatible full-resolution extractor for this frame size; None if the resolution is no higher."""
 
 
 @runtime_checkable
@@ -99,7 +99,7 @@ class OrientationAware(Protocol):
     """An extractor that can also estimate the orientation of a frame."""
 
     def people_by_turn(self, frame: UInt8Array) -> Sequence[float]:
-        """The fractions of a frame (H, W, 3) that certainly show people, after 0 to 3 clockwise quarter turns."""
+        """The fractions of a frame (H, W, 3) with confident detections, after 0 to 3 clockwise quarter turns."""
 
 
 def fitting_size(height: float, width: float, multiple: int) -> tuple[int, int]:
@@ -123,7 +123,7 @@ class PartsEncoder:
         mirrored: Average with the results for the mirrored frame, which is more reliable and takes twice as long.
         smallest_person: Minimum height of people to detect, in pixels of the frame, for `in_detail`. None: 40, in
             frames of up to 1080 rows.
-        engine: See `engine.load_network`, as for `precision` and `threads`.
+        engine: Passed to `engine.load_network`, along with `precision` and `threads`.
 
     Raises:
         OptionError: For invalid settings.
@@ -242,8 +242,8 @@ def confirmed(coarse: Float32Array, fine: Float32Array) -> Float32Array:
     body.
 
     Args:
-        coarse: Certainty of the coarse level, (h, w).
-        fine: That of the finer level, on the same grid.
+        coarse: Confidence map of the coarse level, (h, w).
+        fine: Confidence map of the finer level, on the same grid.
 
     Returns:
         `coarse`, with -1 outside confirmed detections.
@@ -318,8 +318,8 @@ BACKBONES = {
     "vit_base_patch8_224": (8, 768),
     "vit_base_patch16_224": (16, 768),
 }
-"""Patch size in pixels and number of channels of the backbones of the published code, and of DINOv2. To add one, add a
-line here and in `weights.WEIGHTS`.
+"""Patch size in pixels and channel count for the published backbones and DINOv2. Register new ones here and in
+`weights.WEIGHTS`.
 """
 
 
@@ -339,7 +339,7 @@ class ViTEncoder:
         bins: Log-binned descriptors, which are 17 times as long (Amir et al., 2021).
         placement: ``frame`` spreads the cells over the whole frame, as in the published code; ``patches`` puts each
             cell at the centre of its patch. They differ by up to half a patch near the border.
-        engine: See `engine.load_network`, as for `precision` and `threads`.
+        engine: Passed to `engine.load_network`, along with `precision` and `threads`.
         examples: Frames (T, H, W, 3) to calibrate precision='int8' on.
 
     Raises:
@@ -373,7 +373,7 @@ class ViTEncoder:
             shape = vit.ViTShape.of(state)
         except WeightsError as error:
             raise WeightsError(f"{path} is not a vision transformer checkpoint; give a DINO or ViT one") from error
-        # Sizes that no backbone has are accepted as custom networks.
+        # Treat unknown sizes as custom networks.
         matching = [name for name, size in BACKBONES.items() if size == (shape.patch, shape.channels)]
         if matching and backbone not in matching:
             raise WeightsError(
@@ -392,7 +392,7 @@ class ViTEncoder:
                 f"a short side of {self.short_side} pixels is smaller than one patch ({self.patch}); choose a "
                 "larger one"
             )
-        mean, std = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # of ImageNet
+        mean, std = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # ImageNet
         if backbone.startswith("vit_"):
             mean = std = (0.5, 0.5, 0.5)
 

@@ -23,12 +23,12 @@ weighted by temporal distance (mixed), which is closest to running the network o
 Positions = list[tuple[Float32Array | None, ...]]
 
 _SHORTEST = Fraction(1, 1000)  # minimum seconds between frames; with broken timestamps, groups would fill the memory
-_SMALL_SIDE = 120  # short side in pixels of the images in which changes are detected
+_SMALL_SIDE = 120  # short side in pixels for change detection
 _CHANGED = 24.0  # minimum difference of a changed pixel, in grey levels
 
 
 class Frame(NamedTuple):
-    """A frame, with its entries of the attributes of `Clip`.
+    """A single frame and its slice of each `Clip` attribute.
 
     pts: seconds, at least a millisecond after the previous frame. begins: whether this is the first frame of a scene or
     of a section of a long video. section: the number of the section that begins, if any. new: see `new_pixels`.
@@ -74,7 +74,7 @@ def groups_of(
         section: See `frames_of`.
         seconds: Maximum time between keyframes. The first frame of each scene is a keyframe too.
         every: Maximum distance of keyframes, in frames.
-        surprise: See `Coverage`, as for `recheck`.
+        surprise: See `Coverage`, also for `recheck`.
         checker: Flow estimator for `recheck`, see `InvalidFlow`.
     """
     group: list[Frame] = []
@@ -140,7 +140,7 @@ def positions(size: tuple[int, int], flows: Sequence[Float32Array | None], *, de
         flow = flows[index]
         if flow is None:
             break
-        # The forward displacement of a point is read from where a point of the later frame came from.
+        # Approximate the forward displacement by inverting the backward flow.
         moved = ops.warp(moved, -flow) - flow
         in_next[index - 1] = grid + moved
     return list(zip(in_last, in_next, strict=True))
@@ -205,7 +205,7 @@ def new_pixels(before: Float32Array, now: Float32Array, flow_to_previous: Float3
     """Return a mask (h, w) of the pixels that differ from the motion-compensated previous frame.
 
     This detects people who step out from behind something, or appear for a few frames only. Both frames are given by
-    `small_grey`. Errors of flow by a pixel, global changes of brightness and isolated pixels do not count.
+    `small_grey`. One-pixel flow errors, global brightness changes and isolated pixels are ignored.
     """
     expected = ops.warp(before, ops.resize_flow(flow_to_previous, (now.shape[0], now.shape[1])))
     expected = expected + (now.mean() - expected.mean())

@@ -21,14 +21,14 @@ from .people import non_maximum_suppression
 
 FILES = ("config.json", "preprocessor_config.json", "model.safetensors")
 _PACKAGES = "a detector of the hub needs torch and transformers; install them with: pip install 'motionveil[hub]'"
-_SHORT_SIDE = 480  # maximum short side of the network's input in pixels; more costs much, and finds few more people
-_SAME = 0.7  # intersection over union from which two boxes are duplicates
-_ZERO_SHOT_GAIN = 2.0  # factor on the scores of zero-shot detectors, which are low: 0.25 is reliable
+_SHORT_SIDE = 480  # maximum input short side in pixels; larger is much slower for little extra recall
+_SAME = 0.7  # IoU threshold for duplicate boxes
+_ZERO_SHOT_GAIN = 2.0  # zero-shot scores run low (0.25 is reliable), so scale them up
 _UNUSED_LABELS = (
     "n/a", "street sign", "hat", "shoe", "eye glasses", "plate", "mirror", "window", "desk", "door", "blender",
     "hair brush",
 )  # fmt: skip
-"""Classes of COCO without any boxes, which networks trained on it never detect."""
+"""COCO classes with no annotations, which COCO-trained models never detect."""
 _MAX_LISTED = 100  # classes in a message
 
 

@@ -18,14 +18,14 @@ from .features import ASSETS, ENCODER_PATH, fitting_size
 DETECTOR_PATH = ASSETS / "people_detector.onnx"
 FEATURES = ("near", "middle", "far", "fused")  # intermediate outputs of the encoder, with strides 8, 16, 32 and 8
 _STRIDE, _MULTIPLE = 8, 32
-_SAME = 0.55  # intersection over union from which two boxes show the same person
+_SAME = 0.55  # IoU threshold for duplicate boxes
 
 POSE_PATH = ASSETS / "pose_landmark_full.tflite"
-_SIDE = 256  # of the network's input, in pixels
+_SIDE = 256  # network input size, in pixels
 _ROOM = 1.25  # side of the square around a person, relative to the person
-_INSIDE = -1.0  # logit from which a pixel belongs to the person; below 0, so that uncertain pixels are included
-_VERTICES = 64  # maximum number of points of an outline
-_MIDDLE, _RIM = 33, 34  # points beside the joints: the middle of the hips, and one above it on a circle around the body
+_INSIDE = -1.0  # segmentation logit threshold; negative, to include uncertain pixels
+_VERTICES = 64  # maximum vertices per outline
+_MIDDLE, _RIM = 33, 34  # auxiliary keypoints: the hip centre, and a point above it on the body's bounding circle
 
 
 def overlap(box: Float32Array, boxes: Float32Array) -> Float32Array:
@@ -36,9 +36,9 @@ def overlap(box: Float32Array, boxes: Float32Array) -> Float32Array:
 
 
 def non_maximum_suppression(boxes: Float32Array, same: float) -> Float32Array:
-    """Remove boxes whose intersection over union with a box of higher score is `same` or more.
+    """Drop boxes whose IoU with a higher-scoring box is at least `same`.
 
-    boxes: (n, 5 or more), with the score in column 4. Returns those that are left, by descending score.
+    boxes: (n, 5 or more), with the score in column 4. Returns the remaining boxes, by descending score.
     """
     kept: list[int] = []
     for index in np.argsort(-boxes[:, 4], kind="stable"):
@@ -48,7 +48,7 @@ def non_maximum_suppression(boxes: Float32Array, same: float) -> Float32Array:
 
 
 class PersonDetector:
-    """Detects people. short_side: of the network's input, in pixels; the smallest people it detects have a tenth of it.
+    """Detects people at least a tenth as tall as `short_side`, the network's input size in pixels.
 
     threads: see `load_network`.
     """

@@ -111,6 +111,11 @@ def saliency_maps(frame: UInt8Array, templates: Sequence[Template], extractor: F
 
     Raises:
         TemplateError: A template was made with another extractor.
+
+    Example:
+        ```
+        maps = saliency_maps(read_picture("film.mp4"), built_in_library().select(["hair", "hand"]), PartsEncoder())
+        ```
     """
     check_fingerprints(templates, extractor)
     grid = extractor(frame[None])

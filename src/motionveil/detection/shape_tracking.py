@@ -24,9 +24,9 @@ _MAX_ERROR = 0.04  # maximum forward-backward error, relative to the size of the
 _SAME_COLOURS = 0.4  # minimum intersection of the colour histogram with that of the first frame, in [0, 1]
 _SAME_TEXTURE = 0.35  # minimum correlation of the points' brightness with that in the last certain frame
 _GONE = 0.15  # minimum fraction of the points inside the frame; with fewer, the shape has left it
-_GROWTH = 1.06  # maximum factor of the size from frame to frame
+_GROWTH = 1.06  # maximum scale change per frame
 _LARGE, _MAX_ZOOM = 80.0, 4.0  # smaller shapes are enlarged to this size in pixels before flow is computed, at most 4x
-_MARGIN = 16  # minimum margin around the shape in which it is searched for, in pixels
+_MARGIN = 16  # minimum search margin around the shape, in pixels
 
 
 class ShapeTracker:
@@ -44,7 +44,7 @@ class ShapeTracker:
         self._points = points[:: max(1, len(points) // _POINTS)].astype(np.float32) - self._centre
         self._size = float(max(4.0, np.sqrt(len(points))))
         self._last = frame
-        self._sure_frame = frame  # the last one in which the tracker was certain
+        self._sure_frame = frame  # last confidently tracked frame
         self._missed = 0  # number of frames since then
         self._flow = DISFlow(preset="fast", short_side=240, reach=0)
         self.x = self.y = 0.0
@@ -110,8 +110,8 @@ class ShapeTracker:
     def _move(self, now: UInt8Array, velocity: Float32Array) -> Float32Array | None:
         """Move the points with their content, from the last certain frame to `now`.
 
-        velocity: expected displacement (x, y) in pixels, around which the content is searched for. Returns the actual
-        one; None if the flow of too few points is consistent, and nothing was moved.
+        velocity: expected displacement (x, y) in pixels, which centres the search. Returns the actual displacement, or
+        None (leaving the points in place) if too few have consistent flow.
         """
         before = self._sure_frame
         places = self._positions()[self._inside()]
@@ -149,7 +149,7 @@ class ShapeTracker:
             far = old_radius > 0.3 * size
             if far.sum() >= 8:
                 growth = float(np.clip(np.median(new_radius[far] / old_radius[far]), 1 / _GROWTH, _GROWTH))
-        # `shift` is the motion of the median point. The centre of the shape also moves away from it by the growth.
+        # `shift` is the median point's motion. Scaling also moves the shape's centre relative to that point.
         middle = np.median(places[good], axis=0)
         own = self._centre + np.array([self.x, self.y], np.float32)
         shift = shift + np.array([by_x, by_y], np.float32)

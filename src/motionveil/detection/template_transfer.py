@@ -20,7 +20,7 @@ _MIN_SIMILARITY = 0.8  # minimum cosine similarity of a match
 
 @dataclass(frozen=True)
 class Found:
-    """A template that was located in a frame, and the new one made there.
+    """A template's best match in a frame, and the new template sampled there.
 
     Attributes:
         frame: Index of the frame.
@@ -60,6 +60,11 @@ def find_templates(
 
     Raises:
         TemplateError: A template was made with an extractor other than `finder`.
+
+    Example:
+        ```
+        found = find_templates(built_in_library().select(["hand"]), frames, PartsEncoder(), ViTEncoder())
+        ```
     """
     best: dict[str, tuple[float, float, int, Point]] = {}
     for index, frame in enumerate(frames):

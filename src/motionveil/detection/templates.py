@@ -22,7 +22,7 @@ from .._core.types import Float32Array, Point, UInt8Array
 from ..ops import Mask
 from .features import ASSETS, FeatureExtractor
 
-ATTRIBUTES = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg")  # those of the paper
+ATTRIBUTES = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg")  # from the paper
 SIGNS = ("word", "plate")  # see `features.SignsEncoder`
 GROUPS: Mapping[str, tuple[str, ...]] = {
     "face": ("forehead", "eyes", "cheek", "lips", "other_person"),
@@ -47,7 +47,7 @@ BUILT_IN_PATH = ASSETS / "templates.safetensors"
 OBJECT_FEATURES = "dinov2_vits14"  # backbone of `ViTEncoder` for templates of objects
 _SAME = 0.5  # minimum cosine between the descriptors of one object, after subtracting the mean of the image
 _SHRINKAGE = 2.0  # weight of an isotropic covariance relative to the measured one; with less, the template overfits
-_CLEAR = 0.4  # minimum span of a distinctive object; that of walls and lawns is smaller
+_CLEAR = 0.4  # minimum span of a distinctive object; walls and lawns fall below it
 
 
 @dataclass(frozen=True)
@@ -56,7 +56,7 @@ class Template:
 
     Attributes:
         vector: (D,) float32, unit norm.
-        fingerprint: That of the extractor that made it.
+        fingerprint: Fingerprint of the extractor that made it.
         origin: A description of its source.
         span: The cosines that are mapped to saliency 0 and 1; (0, 1) is Eq. 1 as published.
     """
@@ -233,12 +233,24 @@ def user_library_path() -> Path:
 
 
 def built_in_library() -> TemplateLibrary:
-    """The nine attributes of the paper and 'other_person', made with the embedded encoder; and `SIGNS`."""
+    """The nine attributes of the paper and 'other_person', made with the embedded encoder; and `SIGNS`.
+
+    Example:
+        ```
+        templates = built_in_library().select(["hair", "hand"])
+        ```
+    """
     return TemplateLibrary.load(BUILT_IN_PATH)
 
 
 def default_library() -> TemplateLibrary:
-    """The built-in templates, and those of the user. Raises TemplateError if the user's library is damaged."""
+    """The built-in templates, and those of the user. Raises TemplateError if the user's library is damaged.
+
+    Example:
+        ```
+        templates = default_library().select(["head"])
+        ```
+    """
     path = user_library_path()
     return built_in_library().with_templates(TemplateLibrary.load(path) if path.exists() else ())
 
@@ -267,6 +279,11 @@ def make_template(
     Raises:
         OptionError: The point is outside the image.
         TemplateError: The name is reserved or invalid.
+
+    Example:
+        ```
+        template = make_template("elbow", read_picture("film.mp4"), Point(120, 80), PartsEncoder())
+        ```
     """
     check_point(point, image)
     grid = extractor(image[None])
@@ -314,14 +331,19 @@ def make_object_template(
     the others, and 1 for the median of the object.
 
     Args:
-        name: See `make_template`, as for `image` and `origin`.
+        name: Name of the template. See `make_template` for `image` and `origin`.
         points: One or more points (x, y) on the object, in pixels.
         extractor: A feature extractor for any object, such as ``ViTEncoder("dinov2_vits14")``.
-        not_points: Points on what the template must not match.
+        not_points: Negative examples: points the template must not match.
 
     Raises:
         OptionError: A point is outside the image, or the object does not differ from its surroundings.
         TemplateError: The name is reserved or invalid.
+
+    Example:
+        ```
+        mug = make_object_template("mug", read_picture("film.mp4"), [Point(120, 80)], ViTEncoder("dinov2_vits14"))
+        ```
     """
     for point in (*points, *not_points):
         check_point(point, image)
@@ -331,7 +353,7 @@ def make_object_template(
     centred /= np.linalg.norm(centred, axis=-1, keepdims=True).clip(1e-12)
 
     def segments(points: Sequence[Point], others: Sequence[Point]) -> list[Mask]:
-        """For each point, a mask (h, w) of the connected cells that resemble it, and no other point more."""
+        """For each point, a mask (h, w) of the similar connected cells for which it is the best match."""
         cosines = {point: centred @ centred[grid.cell_at(point)] for point in (*points, *others)}
         highest_other = np.max([np.full(cells.shape[:2], -1.0), *(cosines[point] for point in others)], 0)
         found = []
@@ -370,7 +392,7 @@ def _discriminant(wanted: Float32Array, others: Sequence[Float32Array]) -> Float
 
 
 def is_vague(template: Template) -> bool:
-    """Whether an object hardly differs from its surroundings, so that its template probably matches much else."""
+    """Whether an object blends into its surroundings, so its template is prone to false matches."""
     return template.is_object and template.span[1] - template.span[0] < _CLEAR
 
 

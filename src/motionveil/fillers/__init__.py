@@ -31,5 +31,5 @@ FILLERS: dict[str, Callable[..., Filler]] = {
 
 
 def draws_ground(name: str) -> bool:
-    """Whether the filler of this name also draws what surrounds a region, so that whole frames are to be replaced."""
+    """Whether the named filler also draws the background, and so replaces whole frames."""
     return bool(getattr(FILLERS.get(name), "draws_ground", False))

@@ -8,16 +8,16 @@ import numpy as np
 from .. import ops
 from .._core.types import Float32Array, UInt8Array
 
-_MARGIN = 3.5  # pixels around hidden ones that count as hidden too, because of blur and shadows
+_MARGIN = 3.5  # pixels to dilate the hidden region by, to cover blur and shadows
 _FADE = 24.0  # distance in pixels over which extrapolated texture fades into smoothed colours
-_SMOOTHING = 2.5  # standard deviation in pixels of the smoothing of these colours
-_SURROUNDINGS = 40  # pixels around hidden ones in which changes of brightness are measured
+_SMOOTHING = 2.5  # sigma of that smoothing, in pixels
+_SURROUNDINGS = 40  # width in pixels of the border used to measure brightness changes
 _STEP = 4  # distance in pixels between these measurements
 _MAX_CHANGE = 12  # maximum change of brightness between two frames, in levels
 _SIGN_MARGIN = 12  # pixels around a sign from which it is inpainted
 _MIN_DEPTH = 0.02  # minimum depth of a newly hidden person, relative to the short side; moving people cover less
 _UNCHANGED = 12.0  # maximum median difference, in levels, of pixels that did not change
-_GREY = 115  # grey of frames that are hidden completely
+_GREY = 115  # grey level for fully hidden frames
 
 
 class Background:
@@ -29,7 +29,7 @@ class Background:
     def __init__(self) -> None:
         self._picture: UInt8Array | None = None
         self._visible = np.zeros((1, 1), bool)
-        self._gain = np.ones(3, np.float32)  # change of brightness per channel that `_picture` does not contain yet
+        self._gain = np.ones(3, np.float32)  # per-channel gain not yet applied to `_picture`
 
     def reset(self, image: UInt8Array) -> None:
         """Replace the background by a frame without hidden pixels, (h, w, 3)."""
@@ -72,7 +72,7 @@ class Background:
     def _propagated(
         self, image: UInt8Array, visible: ops.Mask, camera: Float32Array | None, box: tuple[slice, slice]
     ) -> UInt8Array:
-        """Part of a frame, with the last background, moved with the camera, in place of hidden pixels."""
+        """Fill the hidden pixels of a crop from the previous background, compensated for camera motion."""
         assert self._picture is not None
         now, is_visible, was_visible, behind = image[box], visible[box], self._visible[box], self._picture[box]
         if camera is not None:
@@ -127,7 +127,7 @@ def _extrapolated(image: UInt8Array, visible: ops.Mask) -> UInt8Array:
     smoothed = smoothed / ops.smooth(weights, _SMOOTHING).clip(1e-3)[..., None]
     total, found = np.full(visible.shape, 1e-9, np.float32), np.zeros(image.shape, np.float32)
     found += np.float32(1e-9) * image[visible].mean(0)
-    # Not upwards: below people is the floor, which is rarely behind them.
+    # Never upwards: the floor below a person is rarely what is behind them.
     directions: tuple[Callable[[Any], Any], ...] = (np.asarray, np.fliplr, lambda values: values.swapaxes(0, 1))
     for turned in directions:
         weight, colours = _extrapolated_rightwards(turned(image), turned(smoothed), turned(visible))

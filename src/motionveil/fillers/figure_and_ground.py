@@ -30,7 +30,7 @@ _FAST = 0.25  # speed, in short sides per second, at which figures have two thir
 _AFTERGLOW = 0.12  # half-life of that contrast, in seconds
 _OUTLINE = 0.006  # smoothing of outlines relative to the short side; removes specks, hairstyles and collars
 _EDGE = 1.0  # softness of outlines: standard deviation in pixels, at a short side of 480
-_RENEWING = 10  # number of frames in which the noise of a resting ground is renewed
+_RENEWING = 10  # frames it takes to renew the noise of a static ground
 
 
 @dataclass(kw_only=True, eq=False)
@@ -52,6 +52,11 @@ class FigureAndGround(Filler):
 
     Raises:
         OptionError: For an unknown ground.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", preset="figure_ground", filler=FigureAndGround(ground="still"))
+        ```
     """
 
     draws_ground = True
@@ -61,7 +66,7 @@ class FigureAndGround(Filler):
     light: bool = True
     grain: float | None = None
     face_motion: bool = False
-    seed: int | None = field(default=None, repr=False)  # the text of this object goes into manifests
+    seed: int | None = field(default=None, repr=False)  # the repr goes into manifests
     section: float = field(default=SECTION, repr=False)
 
     def __post_init__(self) -> None:
@@ -107,7 +112,7 @@ class _Scene:
         side, heads = min(self._size), heads_in(what)
         if what is not None:
             opacity = ops.to_device(ops.resize_map((what > 0).astype(np.float32), self._size), self._device)
-        # Binary figures, because degrees of certainty would reveal something about the original.
+        # Binarise the figures: confidence values would leak information about the original.
         shape = ops.smooth(ops.as_float32(opacity >= 0.5), _OUTLINE * side)
         shape = ops.smooth(ops.as_float32(shape >= 0.5), max(0.7, _EDGE * side / 480))
         seconds = 0.0 if self._last_pts is None else float(pts - self._last_pts)

@@ -17,15 +17,15 @@ _THING = (112, 116, 122)  # hidden objects
 _SHIRTS = ((118, 54, 50), (196, 192, 184), (56, 78, 120), (82, 102, 74), (160, 126, 74), (134, 98, 128), (62, 64, 70))
 _TROUSERS = ((46, 50, 66), (62, 76, 106), (64, 60, 55), (98, 90, 78))
 _SHOES = (44, 42, 42)
-SETS = 8  # number of sets of clothes; larger groups share them
+SETS = 8  # number of outfits; reused in larger groups
 
 # Lengths are relative to a torso, unless noted otherwise.
-_NOSE, _EYES = 0, (2, 5)  # among the joints
+_NOSE, _EYES = 0, (2, 5)  # joint indices
 _HEAD, _TALL = 0.165, 1.28  # half the width of a head, and its height relative to its width
 _ABOVE = 0.42  # half the width of a head relative to its height above the shoulders
 _AHEAD = 0.12  # distance from the ears to the middle of a head, relative to half its width
 _HAIRLINE = 0.5  # height above the middle of a head at which hair begins, relative to half its height
-_IN_FRONT = 0.4  # distance in front of a head from which a limb covers it
+_IN_FRONT = 0.4  # how far in front of the head a limb must be to occlude it
 _TRUNK, _FACE, _HAIR = 253, 254, 255  # labels of bodies that consist of several pieces; limbs are numbered from 1
 
 _SHADE, _LEVEL = 0.5, 0.62  # contrast of light and shadow, and the light on a flat surface
@@ -37,7 +37,7 @@ _ROOM = 4  # pixels around a figure, for that smoothing
 # Regions without a figure are drawn only if they contain one of these parts; in frames without figures, also a hand.
 _DISTINCTIVE = (Part.HAIR, Part.FACE, Part.OTHER)
 _MIN_REGION = 0.004  # minimum area of such a region, relative to the picture
-_MIN_TOTAL = 0.002  # minimum area of all of them
+_MIN_TOTAL = 0.002  # minimum total area
 
 
 def wardrobe(generator: np.random.Generator, *, same: bool = False) -> UInt8Array:
@@ -106,7 +106,7 @@ class _Head(NamedTuple):
     radius: float  # half its width
     up: Float32Array  # direction of its crown, (x, y)
     face: tuple[float, float, float]  # direction of its face: components to the right, to the crown, to the camera
-    depth: float  # relative to a torso; less is nearer
+    depth: float  # in torso lengths; smaller is nearer
 
     @classmethod
     def of(cls, joints: Float32Array, torso: float) -> Self:

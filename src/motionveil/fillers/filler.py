@@ -1,4 +1,4 @@
-"""The interface of fillers, and those without state: colours, blur, pixelation, inpainting."""
+"""The filler interface and the stateless fillers: colours, blur, pixelation, inpainting."""
 
 import re
 from abc import abstractmethod
@@ -17,11 +17,17 @@ Colour = str | tuple[int, int, int]
 
 # Grey is the mean of the default noise, so that attacks on both can be compared.
 _COLOURS = {"black": (0, 0, 0), "grey": (115, 115, 115), "white": (255, 255, 255)}
-_REFERENCE_SIDE = 224  # short side that sizes of blur and pixels refer to, as in the paper; they scale with the frame
+_REFERENCE_SIDE = 224  # reference short side for blur and cell sizes, as in the paper; they scale with the frame
 
 
 class Filler(Protocol):
-    """Generates replacement pixels. Holds settings only; the state for one video lives in the generator of `stream`."""
+    """Generates replacement pixels. Holds settings only; the state for one video lives in the generator of `stream`.
+
+    Example:
+        ```
+        filler: Filler = SolidColour("black")
+        ```
+    """
 
     @property
     def independent(self) -> bool:
@@ -34,7 +40,7 @@ class Filler(Protocol):
 
 
 def _filled(clip: Clip, fill: Callable[[UInt8Array, Float32Array], UInt8Array]) -> UInt8Array:
-    """Replace each frame (H, W, 3) of a clip by the result of a function of it and of its opacity, on the CPU."""
+    """Map a function over each frame (H, W, 3) of a clip and its opacity, on the CPU."""
     assert clip.opacity is not None
     frames = zip(clip.frames, clip.opacity, strict=True)
     filled = [fill(ops.to_host(frame), ops.to_host(opacity)) for frame, opacity in frames]
@@ -50,6 +56,11 @@ class SolidColour(Filler):
 
     Raises:
         OptionError: For an invalid colour.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=SolidColour("black"))
+        ```
     """
 
     independent = True
@@ -79,7 +90,13 @@ def _parse(colour: Any) -> tuple[int, int, int]:
 
 @dataclass(eq=False)
 class MeanFill(Filler):
-    """The mean colour of the region, frame by frame (the baseline ``mask`` of Ilic et al., CVPR 2024, Sec. 4.1)."""
+    """The mean colour of the region, frame by frame (the baseline ``mask`` of Ilic et al., CVPR 2024, Sec. 4.1).
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=MeanFill())
+        ```
+    """
 
     independent = False
 
@@ -105,6 +122,11 @@ class Inpainting(Filler):
 
     Raises:
         OptionError: For a short side below 16 pixels.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=Inpainting())
+        ```
     """
 
     independent = True
@@ -156,6 +178,11 @@ class GaussianBlur(_Reduced):
 
     Raises:
         OptionError: For values of 0 or less.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=GaussianBlur(sigma=12))
+        ```
     """
 
     sigma: float = 10.0
@@ -170,7 +197,7 @@ class GaussianBlur(_Reduced):
         scale = min(frame.shape[:2]) / _REFERENCE_SIDE
         sigma = self.sigma * scale if self.relative is None else max(self.relative * region, 0.3)
         width = 6 * sigma if self.kernel is None or self.relative is not None else self.kernel * scale
-        # Wider filters than twice the frame make no difference, and OpenCV does not support them.
+        # Kernels over twice the frame size make no difference, and OpenCV does not support them.
         width, sigma = (min(value, 2.0 * max(frame.shape[:2])) for value in (width, sigma))
         return ops.smooth(frame, sigma, 2 * ceil((width - 1) / 2) + 1)
 
@@ -185,6 +212,11 @@ class Pixelation(_Reduced):
 
     Raises:
         OptionError: For cells smaller than 1 pixel, or `relative` of 0 or less.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=Pixelation(cell=24))
+        ```
     """
 
     cell: float = 16.0
@@ -205,12 +237,17 @@ class Resampling(_Reduced):
 
     Args:
         short_side: Short side of the downsampled frame in pixels.
-        factor: How many times smaller the downsampled frame is, instead of its size.
+        factor: Downsampling factor, as an alternative to `short_side`.
         interpolation: Upsampling method, a name in `ops.INTERPOLATIONS`. Downsampling is by area average, or by
             nearest neighbour with 'nearest'.
 
     Raises:
         OptionError: For an empty size, a factor below 1 or an unknown method.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=Resampling(short_side=16))
+        ```
     """
 
     short_side: int = 32
@@ -232,7 +269,7 @@ class Resampling(_Reduced):
 
 
 def _resampled(frame: UInt8Array, factor: float, down: ops.Interpolation, up: ops.Interpolation) -> UInt8Array:
-    """Shrink a frame by a factor, and enlarge it to its size again."""
+    """Downsample a frame by a factor, then upsample it back."""
     height, width = frame.shape[:2]
     small = ops.resample_image(frame, (max(1, round(height / factor)), max(1, round(width / factor))), down)
     return ops.resample_image(small, (height, width), up)

@@ -1,4 +1,4 @@
-"""Fillers of noise: independent, static, or moving with the scene."""
+"""Noise fillers: independent, static, or moving with the scene."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
@@ -32,6 +32,11 @@ class MotionNoise(Filler):
 
     Raises:
         OptionError: For invalid settings.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=MotionNoise(palette="indigo"))
+        ```
     """
 
     transport: Transport = "particles"
@@ -40,7 +45,7 @@ class MotionNoise(Filler):
     palette: Palette = "slate"
     shading: bool = True
     face_motion: bool = False
-    seed: int | None = field(default=None, repr=False)  # the text of this object goes into manifests
+    seed: int | None = field(default=None, repr=False)  # the repr goes into manifests
     section: float = field(default=SECTION, repr=False)
 
     def __post_init__(self) -> None:
@@ -94,6 +99,11 @@ class IidNoise(Filler):
         statistics: Colour statistics, as an object or a name in `noise.STATISTICS`.
         seed: See `MotionNoise`.
         section: See `MotionNoise`.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=IidNoise(grain=2))
+        ```
     """
 
     grain: float = 1.0
@@ -127,7 +137,13 @@ class IidNoise(Filler):
 
 
 class StaticNoise(IidNoise):
-    """One noise image for the whole video (Sec. 4.1 of Ilic et al.); it reveals outlines, and does not move."""
+    """One noise image for the whole video (Sec. 4.1 of Ilic et al.); it reveals outlines, and does not move.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=StaticNoise())
+        ```
+    """
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
         """The same noise for each frame."""

@@ -17,14 +17,14 @@ from .background import Background
 from .figures import SETS, Figure, draw_figure, draw_others, wardrobe
 from .filler import Filler
 
-_SIDE = 360  # maximum short side in pixels at which frames are drawn; they are enlarged by a whole factor
+_SIDE = 360  # maximum short side for rendering, in pixels; the result is upscaled by an integer factor
 _GRAIN = 3.0  # standard deviation of camera noise, in levels; without it, networks classify figures as drawings
 _MIDDLE = 128  # mean level of the grain, which is subtracted
-_BRIGHT = 100.0  # mean level of a scene from which figures have full brightness
+_BRIGHT = 100.0  # mean scene level at which figures reach full brightness
 _MIN_LIGHT = 0.35  # their minimum brightness, relative to that
-_ADAPTATION = 0.1  # fraction of a change of brightness that is applied per frame
+_ADAPTATION = 0.1  # brightness adaptation rate per frame
 _LIMB_MARGIN = 0.2  # distance from limbs, relative to a torso, that is never background
-_COARSE = 4  # pixels per cell of the grid for the motion of the camera and the surroundings of figures
+_COARSE = 4  # grid cell size in pixels, for camera motion and figure margins
 _SPARSE = np.s_[::8, ::8]  # pixels at which the brightness of a scene is measured
 _FIGURE_MARGIN = 0.8  # distance from limbs, relative to a torso, in which hidden pixels belong to a figure
 
@@ -42,6 +42,11 @@ class StandIn(Filler):
         level_gait: All figures walk with the same gait, as people can be identified by theirs.
         seed: See `MotionNoise`.
         section: See `MotionNoise`.
+
+    Example:
+        ```
+        obfuscate_video("film.mp4", "out.mp4", filler=StandIn(level_gait=True))
+        ```
     """
 
     independent = True
@@ -49,7 +54,7 @@ class StandIn(Filler):
     same_colours: bool = False
     level_gait: bool = False
     seed: int | None = field(default=None, repr=False)
-    """Not shown, as the text of this object goes into manifests."""
+    """Left out of the repr, which goes into manifests."""
     section: float = field(default=SECTION, repr=False)
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
@@ -96,7 +101,7 @@ class _Scene:
         self._generator, cut = new or self._generator, flow is None or new is not None
         opacity = ops.to_host(opacity)
         hidden = ops.dilate_mask(ops.resize_map(opacity, self._canvas) > 0, 1)
-        # People whom the opacity misses must not become part of the background.
+        # Keep people missed by the mask out of the background.
         covered = hidden | occupied(people, self._canvas, cell=self._factor, margin=_LIMB_MARGIN)
         if not covered.any():
             self._empty = frame
@@ -126,14 +131,14 @@ class _Scene:
             picture[drawn.box] = ops.blend(picture[drawn.box], lit, drawn.opacity)
         rows, columns = ops.box_of(hidden)
         small = picture[rows, columns]
-        # Each frame uses another part of one picture of grain.
+        # Each frame uses a different crop of the same grain texture.
         down, across = self._generator.integers(0, self._canvas)
         grain = self._grain[down:, across:][: small.shape[0], : small.shape[1]]
         small = ops.to_device(ops.mix(small, 1.0, grain, self._light, -_MIDDLE * self._light), ops.device_of(frame))
         return ops.enlarge(frame, small, self._factor, rows.start * self._factor, columns.start * self._factor)
 
     def _figures(self, people: Sequence[Person], hidden: ops.Mask) -> Iterator[Figure]:
-        """Draw the hidden people, the farthest first."""
+        """Draw the hidden people, back to front."""
 
         def is_hidden(point: Float32Array) -> bool:
             column, row = map(round, point.tolist())

@@ -18,8 +18,8 @@ _PRESETS = {
 }
 _MASK_SIDE = 180  # short side in pixels at which flow is accurate enough for masks
 _MIN_SIDE = 16  # minimum side in pixels; DIS needs about 12
-_TEXTURE = 0.5  # squared gradient, in grey levels per pixel, at which an estimate has a certainty of one half
-_SMOOTHNESS = 0.2  # weight of the neighbourhood, where a certain estimate has weight 1
+_TEXTURE = 0.5  # squared gradient, in grey levels per pixel, that gives a confidence of 0.5
+_SMOOTHNESS = 0.2  # neighbourhood weight, relative to a fully confident estimate
 
 
 class PreparedFrame(NamedTuple):
@@ -28,7 +28,7 @@ class PreparedFrame(NamedTuple):
     picture: UInt8Array  # (h, w) luma, at least 16 pixels along each side
     certainty: Float32Array  # (h / 2, w / 2), rounded up, in [0, 1): how well texture determines the motion
     size: tuple[int, int]  # (height, width) of the frame within the image; the rest is padding
-    device: ops.Device  # that of the frame; the search itself runs on the CPU
+    device: ops.Device  # the frame's device; the search itself runs on the CPU
 
 
 def _small_grey(frame: UInt8Array, short_side: int) -> UInt8Array:
@@ -117,7 +117,7 @@ def _certainty(picture: UInt8Array) -> Float32Array:
 
 
 def _filled_in(flow: Float32Array, certainty: Float32Array, sigma: float) -> Float32Array:
-    """Replace uncertain estimates by certain ones nearby: normalised convolution (Knutsson and Westin, CVPR 1993).
+    """Fill in unreliable flow from confident neighbours: normalised convolution (Knutsson and Westin, CVPR 1993).
 
     sigma: in pixels of the flow.
     """

@@ -13,7 +13,7 @@ from .._core.types import Clip, Float32Array, UInt8Array
 _SIGNATURE_SIZE = (36, 48)
 _BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
 _MARGIN = 0.02  # distance from hidden regions at which the background begins, relative to the short side
-_SAMPLES, _MIN_SAMPLES = 600, 20  # number of points to which the camera's motion is fitted, and its minimum
+_SAMPLES, _MIN_SAMPLES = 600, 20  # target and minimum sample counts for fitting camera motion
 _AT_REST = 0.1  # motion in pixels of the flow below which the camera counts as static
 
 
@@ -21,7 +21,7 @@ class FlowEstimator(Protocol):
     """An optical flow estimator. Must be safe to use for several videos at once.
 
     Each frame of a video is part of two pairs, so the work per frame (`prepare`) is separate from that per pair
-    (`between`). Subclasses inherit the call on two frames.
+    (`between`). Subclasses inherit `__call__`, which does both.
     """
 
     def prepare(self, frame: UInt8Array) -> Any:
@@ -103,7 +103,7 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
 
 
 def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | None:
-    """Fit a shift, a rotation and a zoom to the flow of the background.
+    """Fit a similarity transform (translation, rotation, scale) to the background flow.
 
     Least squares, reweighted by how well each point fits, so that independently moving objects do not count. Parallax
     is not modelled. hidden: (H, W), above 0 where there is no background.

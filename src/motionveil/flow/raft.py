@@ -19,7 +19,7 @@ class EncodedFrame(NamedTuple):
 
     features: Any  # see `models.raft.Features`
     size: tuple[int, int]  # (height, width) in pixels after scaling
-    device: ops.Device  # that of the frame and of the resulting flow
+    device: ops.Device  # device of the frame and the resulting flow
 
 
 class RAFTFlow(FlowEstimator):
@@ -59,7 +59,7 @@ class RAFTFlow(FlowEstimator):
             raise OptionError("RAFT does not support int8; choose auto, bf16, f16 or f32")
         require_torch()
         self.iterations, self.scale = iterations, scale
-        # A file with the name of published weights is verified.
+        # Verify files that are named like published weights.
         name = "raft_sintel" if weights is None else str(weights)
         names = [known.name for known in WEIGHTS.values() if name == known.name or Path(name).name == known.file]
         self.weights = find_weights(names[0], None if name == names[0] else name) if names else Path(name)

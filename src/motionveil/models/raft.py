@@ -26,13 +26,13 @@ _SMALLEST = 128  # minimum side in pixels that supports all levels; smaller imag
 class Architecture(NamedTuple):
     """The configuration of one size (Appendix A of the paper); numbers are channels unless noted otherwise."""
 
-    stages: tuple[int, int, int]  # of the encoders at strides 2, 4 and 8
+    stages: tuple[int, int, int]  # encoder widths at strides 2, 4 and 8
     matching: int
     hidden: int
     context: int
-    radius: int  # of the correlation look-up, in cells of each level
-    correlation: tuple[int, ...]  # of the convolutions on correlations, in order
-    flow: tuple[int, int]  # of the convolutions on the current flow, in order
+    radius: int  # correlation lookup radius, in cells of each level
+    correlation: tuple[int, ...]  # widths of the correlation convolutions
+    flow: tuple[int, int]  # widths of the flow convolutions
     motion: int
     kernels: Mapping[str, tuple[int, int]]  # (height, width) of each recurrent unit, by the suffix of its name
     flow_head: int
@@ -237,7 +237,7 @@ class Features(NamedTuple):
 
     matching: Tensor  # (N, D, h, w) float32, to correlate with another image
     hidden: Tensor  # (N, C, h, w), the initial hidden state when this image is the source of a pair
-    terms: Tensor  # (N, C', h, w), the contribution of the context to each step when it is
+    terms: Tensor  # (N, C', h, w), the context's contribution to each step, also used for the source only
 
 
 def _margins(length: int) -> tuple[int, int]:
@@ -355,8 +355,8 @@ def from_torchvision(tensors: Mapping[str, Tensor]) -> dict[str, Tensor]:
 def load_raft(tensors: Mapping[str, Tensor], *, origin: str = "the checkpoint") -> RAFT:
     """Create the network for these weights, small or large, for inference on the CPU in float32.
 
-    tensors: by the names of the authors' code (without the prefix 'module.' in their files) or of torchvision. origin:
-    names them in messages. Raises WeightsError if they do not belong to RAFT.
+    tensors: a state dict with the authors' keys (minus the 'module.' prefix) or torchvision's. origin: a label for
+    error messages. Raises WeightsError if these are not RAFT weights.
     """
     if any(name.startswith("feature_encoder.") for name in tensors):
         tensors = from_torchvision(tensors)

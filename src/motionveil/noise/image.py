@@ -102,7 +102,7 @@ class NoiseImage:
         return ops.resize_image(noise, self.frame_size)
 
     def renew(self, generator: np.random.Generator) -> None:
-        """Continue at positions that depend on this generator and not on earlier frames. The image stays the same."""
+        """Reset the sampling positions from this generator, independently of earlier frames. Keeps the image."""
         if self.transport is not None:
             self.transport.renew(generator)
 
@@ -116,15 +116,15 @@ class NoiseImage:
 
 
 class Layer(NamedTuple):
-    """One of the one or two samples of the noise image that a frame consists of."""
+    """One sample of the noise image. A frame blends one or two layers."""
 
     displacement: Float32Array  # (h, w, 2), from each pixel to its sampling position
     weight: float = 1.0  # the squared weights of a frame's layers sum to 1, which preserves contrast
 
 
 _LIMIT = 2.0  # noise may be stretched or compressed by this factor
-_SHARE = 0.03  # share of the frame that may be distorted by more before the noise is regenerated
-_FADE = 12  # number of frames of a regeneration, and minimum number between two
+_SHARE = 0.03  # regenerate once this fraction of the frame exceeds that limit
+_FADE = 12  # cross-fade length, and minimum gap between regenerations, in frames
 _COARSE = 2  # distortion is measured at every second pixel; finer distortion is invisible
 
 

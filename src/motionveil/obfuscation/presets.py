@@ -30,7 +30,7 @@ class Preset:
         filler: A name in `FILLERS`.
         filler_options: Its options; ``statistics="video"`` measures those of the video.
         detector: A second detector of people, and of objects, see `HubDetector`; None for the embedded one alone.
-        strict: For protection: everything requested must be hidden, and noise must reveal nothing but motion.
+        strict: Enforce privacy: everything requested must be hidden, and noise must reveal nothing but motion.
         on_ground: Whether whole frames are replaced, and the selection is the figure in them, see
             `regions.FigureOnGround`.
 
@@ -93,7 +93,7 @@ class Preset:
         return replace(self, filler=name, filler_options={**kept, **options})
 
     def with_options(self, **options: Any) -> Preset:
-        """A copy with these options of its filler. Stand-ins are replaced by noise if they lack one of the options."""
+        """A copy with these filler options. Stand-ins fall back to noise if they do not support an option."""
         wants_noise = self.filler == "stand_in" and not options.keys() <= inspect.signature(StandIn).parameters.keys()
         return self.with_filler("motion_noise" if wants_noise else self.filler, **options)
 

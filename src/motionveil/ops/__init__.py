@@ -116,7 +116,7 @@ def single_threaded() -> Iterator[None]:
     try:
         yield
     finally:
-        with _lock:  # the setting is that of the process: the last user restores the first value
+        with _lock:  # the setting is process-wide: the last user restores it
             cv2.setNumThreads(_threads_before.pop())
 
 
@@ -208,7 +208,7 @@ def resize_lanczos(image: UInt8Array, size: Size) -> UInt8Array:
 
 @_on_all_devices
 def enlarge(around: UInt8Array, small: UInt8Array, factor: int, top: int, left: int) -> UInt8Array:
-    """Enlarge an image by a whole factor, and paste it into a copy of `around` (H, W, 3) at this row and column.
+    """Upscale an image by an integer factor, and paste it into a copy of `around` (H, W, 3) at this row and column.
 
     Parts outside the image are cropped.
     """
@@ -340,7 +340,7 @@ def draw_polygons(labels: UInt8Array, polygons: npt.NDArray[Any], label: npt.Arr
 
 
 def strongest(maps: Mapping[int, Float32Array]) -> UInt8Array:
-    """The label whose map (h, w) has the highest value at each pixel; the greatest label if several have."""
+    """Per-pixel argmax over label maps (h, w). Ties go to the highest label."""
     highest = greatest(list(maps.values()))
     return cast(UInt8Array, reduce(np.maximum, ((each == highest) * np.uint8(label) for label, each in maps.items())))
 
@@ -428,7 +428,7 @@ def depth(mask: Mask) -> Float32Array:
 
 
 def nearest(mask: Mask) -> tuple[Float32Array, npt.NDArray[np.intp], npt.NDArray[np.intp]]:
-    """For each pixel, the distance to the nearest pixel of a non-empty mask (h, w), and the row and column of that."""
+    """For each pixel, the distance, row and column of the nearest pixel in a non-empty mask (h, w)."""
     outside = (~mask).astype(np.uint8)
     distance, labels = cv2.distanceTransformWithLabels(outside, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)
     places = np.zeros(int(labels.max()) + 1, np.intp)

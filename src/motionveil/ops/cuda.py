@@ -1,6 +1,6 @@
 """The functions of `ops` on tensors, for GPUs: identical semantics, results differ only by rounding.
 
-Exact wherever those on arrays are: at integer points, for zero flow, and for opacity 0 and 1. Nothing here waits for
+Exact wherever the numpy versions are: at integer points, for zero flow, and for opacity 0 and 1. Nothing here waits for
 the GPU or copies from it. Everything is plain torch, so that it runs, and is tested, on CPU tensors too. Resampling is
 a product with two matrices, one per axis, because convolutions may run in TF32 on a GPU and float32 products do not.
 """

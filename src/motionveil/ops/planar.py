@@ -18,7 +18,7 @@ from .. import ops
 from .._core.types import Float32Array, UInt8Array
 
 Planes = tuple[UInt8Array, UInt8Array, UInt8Array]  # luma (H, W), and two chroma planes (ceil(H / 2), ceil(W / 2))
-Weights = tuple[float, float]  # of red and blue in luma, such as (0.2126, 0.0722) for BT.709
+Weights = tuple[float, float]  # luma coefficients of red and blue, such as (0.2126, 0.0722) for BT.709
 
 
 class Planar:

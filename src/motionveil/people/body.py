@@ -14,18 +14,18 @@ from .._core.types import Float32Array, Part, Person, UInt8Array
 from ..ops import Mask
 
 JOINTS = 33  # see `Person`
-SHOE = len(Part)  # row of a table of colours that follows those of the parts
+SHOE = len(Part)  # colour table row after the body parts
 LEFT, RIGHT = (11, 13, 15, 17, 19, 23, 25, 27, 29, 31), (12, 14, 16, 18, 20, 24, 26, 28, 30, 32)
-"""Shoulder, elbow, wrist, little finger, index finger, hip, knee, ankle, heel and toe among the joints."""
+"""Joint indices: shoulder, elbow, wrist, little finger, index finger, hip, knee, ankle, heel and toe."""
 EARS, FACE, TRUNK = (7, 8), slice(0, 11), [11, 12, 23, 24]  # face: with nose, eyes and mouth; trunk: shoulders and hips
 _BODY = [0, *TRUNK]  # with the nose
-# Lengths are relative to that of a torso.
+# Lengths are in torso lengths.
 _AROUND = 0.3  # margin for hair, clothes and shadows around limbs
 _HEAD = 0.17  # half the width of a head
-_SEEN = 0.75  # minimum visibility of the most visible joint of a person who was detected
+_SEEN = 0.75  # a person counts as detected if any joint is this visible
 _ARC = np.linspace(np.pi / 2, -np.pi / 2, 9, dtype=np.float32)  # angles at the ends of limbs
 _STEADY = 0.5  # weight of the previous joints for a person at rest
-_STILL = 0.06  # motion at which that weight has fallen to 1/e of it
+_STILL = 0.06  # motion at which that weight decays to 1/e
 _CELL = 4  # side of the cells in which silhouettes are compared, in pixels
 _SLIM = 0.31  # width of an upright person, relative to their height
 _UPRIGHT = np.array(
@@ -62,7 +62,7 @@ class Limbs(NamedTuple):
         return np.asarray(points, np.complex64).view(np.float32).reshape(len(ends), -1, 2)
 
     def depths(self, joints: Float32Array) -> Float32Array:
-        """The depth of each limb, (n,), relative to a torso; less is nearer."""
+        """The depth of each limb, (n,), in torso lengths; smaller is nearer."""
         return self.centres @ joints[:JOINTS, 2] / torso_of(joints) - self.nearer
 
     def visible(self, joints: Float32Array) -> Mask:
@@ -71,7 +71,7 @@ class Limbs(NamedTuple):
 
 
 def torso_of(joints: Float32Array) -> float:
-    """Estimate the length of a torso in pixels, also if it leans towards the camera.
+    """Estimate torso length in pixels, even if the person leans towards the camera.
 
     Foreshortening only makes limbs shorter. The estimate is therefore the maximum over several limbs, each scaled by
     its usual proportion to the torso.

@@ -1,4 +1,4 @@
-"""Gait anonymisation: the stand-ins of all people who walk move their limbs in the same way."""
+"""Gait anonymisation: gives every walking stand-in the same gait."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from .._core.types import Clip, Float32Array
 from .body import LEFT, RIGHT, torso_of
 
 _CADENCE, _STRIDE, _FLEX = 0.95, 0.42, 0.75  # cycles per second; swing of thighs and bend of knees, in radians
-_SWING = 0.4  # of arms, in radians
+_SWING = 0.4  # arm swing, in radians
 _SWAY = 0.12  # largest shift of a body, relative to a torso
 _THIGH, _SHIN, _UPPER_ARM, _FOREARM = 1.0, 0.95, 0.62, 0.55  # lengths relative to a torso
-_WALK = 0.6  # minimum speed of an upright person who walks, in torsos per second
+_WALK = 0.6  # minimum walking speed, in torso lengths per second
 _SMOOTHING, _FADE = (
     0.5,
     0.3,
@@ -50,11 +50,11 @@ class _Walk:
     """The state of one person's gait.
 
     Attributes:
-        time: Seconds, of the last frame.
+        time: Time of the last frame, in seconds.
         trunk: The smoothed result of `_trunk_of`.
         speed: Its velocity (2, 2), in pixels per second.
-        weight: That of the standard gait in the result, in [0, 1].
-        phase: That of the standard gait, in radians.
+        weight: Blend weight of the standard gait, in [0, 1].
+        phase: Phase of the standard gait, in radians.
     """
 
     time: Fraction
@@ -92,7 +92,7 @@ class _Walk:
         return bool(is_upright and stands and np.linalg.norm(self.speed[1]) > _WALK * torso)
 
     def _with_standard_gait(self, joints: Float32Array) -> Float32Array:
-        """The joints of a person who walks with the standard gait at the position of this one."""
+        """The joints for the standard gait at this person's position."""
         torso = torso_of(joints)
         shift = self.trunk - _trunk_of(joints)
         largest = np.float32(_SWAY * torso)

@@ -24,7 +24,7 @@ from ..detection.frames import groups_of, per_clip
 from .tracking import Detector, FramePeople, OnFound, PeopleNetworks, PeopleTracker, Pose
 
 _FORMAT = "motionveil-people-4"
-_TOLERANCE = Fraction(1, 200)  # seconds by which the time of a frame may differ when it is read again
+_TOLERANCE = Fraction(1, 200)  # timestamp tolerance when a frame is re-read, in seconds
 
 
 class People:
@@ -35,8 +35,8 @@ class People:
     Args:
         detector: Detects people. Default: the embedded `PersonDetector`.
         pose: Estimates their poses. Default: the embedded `PoseEstimator`.
-        second: A further detector, such as `HubDetector`, which runs once a second and at cuts.
-        still: For single images, in which smaller people are detected.
+        second: An additional detector, such as `HubDetector`, which runs once a second and at cuts.
+        still: Single-image mode, which detects smaller people.
     """
 
     def __init__(
@@ -79,7 +79,7 @@ class People:
 
 
 class KnownPeople(People):
-    """Stores the people of one video when it is processed first, and reuses them from then on.
+    """Caches the people found in the first pass over a video, and reuses them in later passes.
 
     Pass the same object to `list_people` and `obfuscate_video`: both then use the same numbers, and the networks run
     only once. The arguments are those of `People`.
@@ -187,7 +187,7 @@ class KnownPeople(People):
 def _deduplicated(
     arrays: Sequence[Float32Array], columns: int
 ) -> tuple[Float32Array, npt.NDArray[np.int64], dict[int, int]]:
-    """Concatenate arrays (n, columns), each of them once, as frames share many.
+    """Concatenate arrays (n, columns), storing those shared between frames only once.
 
     Returns the rows, the end of each array in them, and the index of each array by its `id`.
     """

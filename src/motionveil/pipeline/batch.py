@@ -22,7 +22,7 @@ from .workers import Processes, RayTasks
 
 
 class BatchCallbacks:
-    """Callbacks for the events of a batch. Override those that you need."""
+    """Batch event hooks. Override the ones you need."""
 
     def on_start(self, job: Job, batch: BatchProgress) -> None:
         """A job has started."""
@@ -31,16 +31,16 @@ class BatchCallbacks:
         """Frames of a job were written."""
 
     def on_skip(self, job: Job, batch: BatchProgress) -> None:
-        """A file was skipped, because it is complete already."""
+        """A file was skipped because it is already complete."""
 
     def on_complete(self, job: Job, result: Result, batch: BatchProgress) -> None:
         """A file is complete."""
 
     def on_section(self, job: Job, batch: BatchProgress) -> None:
-        """A section of a long file is complete. It is kept for `resume` until the file is."""
+        """A section of a long file is complete. It is kept for `resume` until the whole file is done."""
 
     def on_failure(self, job: Job, error: str, batch: BatchProgress, *, again: bool) -> None:
-        """An attempt has failed. again: whether there will be another one."""
+        """An attempt failed. again: whether it will be retried."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,7 @@ class BatchResult:
     """The outputs of a batch."""
 
     completed: tuple[Path, ...]  # written in this run
-    skipped: tuple[Path, ...]  # complete before
+    skipped: tuple[Path, ...]  # already complete
     failed: dict[Path, str] = field(default_factory=dict)  # with reasons
 
 
@@ -76,7 +76,7 @@ def run_batch(
         cluster: Run the jobs with Ray: 'local', or the address of a cluster, see `RayTasks`.
         resume: Skip files that are complete. According to the ledger or the manifest, they were made from the same
             input with the same settings and version, and neither file has changed since.
-        retries: Further attempts after errors that may be temporary, such as a killed process.
+        retries: Number of retries after transient errors, such as a killed process.
         callbacks: Called on events.
         on_result: Called in this process with each result. If it raises a `MotionveilError`, the file counts as failed.
 
@@ -132,8 +132,8 @@ def process_file(
 
 
 def _run_in_parallel(batch: "Batch", workers: Processes | RayTasks) -> None:
-    """Run the jobs of a batch, each when a worker is free for it. Workers that are lost are replaced."""
-    # What threads of the workers report is recorded in this thread.
+    """Dispatch jobs as workers become free. Dead workers are replaced."""
+    # Events from worker threads are recorded on this thread.
     reports: queue.Queue[Callable[[], None]] = queue.Queue()
     num_running = 0
 
@@ -161,7 +161,7 @@ def _run_in_parallel(batch: "Batch", workers: Processes | RayTasks) -> None:
 
 
 class Batch:
-    """Hands out the jobs of a batch, and records what becomes of them. For the arguments, see `run_batch`."""
+    """Hands out the jobs of a batch, and records their outcomes. For the arguments, see `run_batch`."""
 
     def __init__(
         self,
@@ -177,11 +177,11 @@ class Batch:
         self._callbacks, self._on_result = callbacks or BatchCallbacks(), on_result
         self._digest = settings.digest()
         self._waiting = deque(Job(source, target, settings.encoding.overwrite) for source, target in pairs)
-        self._divisions: dict[Path, Division] = {}  # by the targets of long files, and of their sections
+        self._divisions: dict[Path, Division] = {}  # keyed by the target of a long file or of its sections
         self._attempts = Counter[Path]()
         self._completed, self._skipped, self._failed = list[Path](), list[Path](), dict[Path, str]()
         self._num_files = len(self._waiting)
-        # By target: bytes of the source, and how many of them are done.
+        # Per target: source size in bytes, and bytes processed.
         self._sizes = {job.target: _size_of(job.source) for job in self._waiting}
         self._done = dict.fromkeys(self._sizes, 0.0)
         self._total, self._total_done, self._done_before = max(1.0, sum(self._sizes.values())), 0.0, 0.0
@@ -215,7 +215,7 @@ class Batch:
         return None
 
     def _divide(self, job: Job) -> bool:
-        """Replace a long file by its sections. Returns whether that was done."""
+        """Split a long file into section jobs. Returns whether it was split."""
         try:
             division = divide(job, self._settings, resume=self._resume)
         except OutputError as error:
@@ -238,7 +238,7 @@ class Batch:
         self._callbacks.on_progress(job, progress, self._progress)
 
     def _advance(self, job: Job, share: float) -> float:
-        """Record the fraction of a job that is done, in [0, 1]. Returns the bytes that are new."""
+        """Record a job's progress in [0, 1]. Returns the newly processed bytes."""
         done = share * self._sizes[job.target]
         new = max(0.0, done - self._done.get(job.target, 0.0))
         self._done[job.target] = self._done.get(job.target, 0.0) + new
@@ -254,7 +254,7 @@ class Batch:
         return BatchProgress(num_done, len(self._failed), self._num_files, share, seconds_left)
 
     def record_outcome(self, job: Job, outcome: Outcome) -> None:
-        """Record the outcome of an attempt, and schedule another one if that may help."""
+        """Record the outcome of an attempt, and schedule a retry if it may help."""
         if job.section is not None:
             self._record_section(job, outcome)
             return
@@ -286,11 +286,11 @@ class Batch:
         return isinstance(outcome, TemporaryError) and self._attempts[job.target] <= self._retries
 
     def _record_section(self, job: Job, outcome: Outcome) -> None:
-        """The same for a section of a long file. After the last section, they are joined."""
+        """Record the outcome of a section, and join the sections after the last one."""
         division = self._divisions[job.target]
         if mark(job.source) != division.source_mark:
             outcome = InputError(f"{job.source} was changed while it was read: run the command again")
-        is_needed = job in division.to_do  # unless another section has failed, and the file with it
+        is_needed = job in division.to_do  # false if another section has already failed the file
         if isinstance(outcome, NoFramesError) and len(division.parts) > 1:  # the video pauses, or is truncated
             del division.parts[job]
         elif isinstance(outcome, MotionveilError):

@@ -36,5 +36,5 @@ class BatchProgress:
     done: int  # complete files, including those that were skipped
     failed: int  # files that failed after all attempts
     total: int  # all files
-    share: float  # fraction of the work that is done, by file size, in [0, 1]
+    share: float  # fraction complete, weighted by file size, in [0, 1]
     seconds_left: float | None  # None if unknown

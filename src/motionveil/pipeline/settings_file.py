@@ -27,8 +27,8 @@ from ..video import Encoding
 PROJECT_FORMAT = "motionveil-project-1"
 Area = Rectangle | Polygon | Stroke | MovingShape
 Made = TypeVar("Made")
-_MOST, _MOST_POINTS = 500, 20_000  # names, areas or people in a file; points of a shape, or steps of its path
-_MOST_TEXT = 100_000  # characters of the descriptor of a template
+_MOST, _MOST_POINTS = 500, 20_000  # limits: names, areas or people per file; points or path steps per shape
+_MOST_TEXT = 100_000  # maximum length of an encoded descriptor
 
 
 @dataclass(frozen=True)
@@ -68,15 +68,15 @@ class ClickedTemplate:
 class Settings:
     """What to hide and how."""
 
-    hide: tuple[str, ...] = ("person",)  # names of templates and groups, perhaps none
-    templates: tuple[ClickedTemplate, ...] = ()  # of this project, which `hide` can name
-    areas: tuple[Area, ...] = ()  # further shapes to hide, in pixels of the frame, with times in seconds
+    hide: tuple[str, ...] = ("person",)  # template and group names; may be empty
+    templates: tuple[ClickedTemplate, ...] = ()  # project templates, usable in `hide`
+    areas: tuple[Area, ...] = ()  # extra shapes to hide, in pixels of the frame, with times in seconds
     who: Literal["everyone", "only", "except"] = "everyone"  # whether to hide all, only `people`, or all but these
     people: tuple[int, ...] = ()  # their numbers, see `Person`
     leave_out: tuple[Pick, ...] = ()  # false detections, see `Where.leave_out`
     whole_frame: bool = False  # hide everything
-    preset: str = "secure"  # a name of `PRESETS`
-    fill: str = "stand_in"  # a name of `FILLERS`
+    preset: str = "secure"  # a key of `PRESETS`
+    fill: str = "stand_in"  # a key of `FILLERS`
     palette: str = "slate"  # colours of the noise, for fillers with noise
     smallest_person: float | None = None  # height in pixels of the smallest people to find; None: the preset's
     audio: Literal["drop", "keep"] = "drop"
@@ -188,7 +188,7 @@ def _number(value: object) -> int:
 
 
 def _made(kind: Callable[..., Made], record: object, **lists: Any) -> Made:
-    """Create an object from a table of single values. lists: fields that are validated already."""
+    """Build an object from a mapping of scalars. lists: fields that are already validated."""
     name = getattr(kind, "__name__", "").lower()
     if not isinstance(record, Mapping):
         raise OptionError(f"a {name} must be a table of names and values")

@@ -21,11 +21,11 @@ from ..regions import MovingShape, Polygon, Rectangle, ShapeStep, Stroke
 from ..video import open_source
 
 Timed = tuple[float, UInt8Array]  # time in seconds, and frame
-_SHORT_SIDE = 360  # pixels of the frames for tracking
+_SHORT_SIDE = 360  # tracking resolution, in pixels
 _PATIENCE = 0.4  # seconds for which the tracker may be uncertain before the shape counts as lost
 _EDGE = 0.5  # seconds for which a shape stays at the edge of the frame after it has left
 _CLOSE = 0.004  # largest error of the simplified trajectory, as a fraction of the short side
-_MAX_RATE = 16.0  # frames per second to process; in between, motion counts as linear
+_MAX_RATE = 16.0  # maximum frames per second to track; motion in between is interpolated
 _CHUNK = 1.0  # seconds to read at once when tracking backwards
 
 
@@ -50,8 +50,8 @@ def follow_shape(
 ) -> MovingShape:
     """Track the content of a shape in a file in both directions, until it leaves the frame or the scene changes.
 
-    If it is lost, the shape stays where it was last, up to the end (or the beginning) of the video, and that time is
-    one of the result's doubts. `start` and `end` of the shape are replaced.
+    If tracking is lost, the shape holds its last position to the end (or start) of the video, and that time is added to
+    the result's doubts. The shape's `start` and `end` are replaced.
 
     Args:
         source: A file.
@@ -61,7 +61,7 @@ def follow_shape(
         mask: (H, W), above 0.5 on what to track; None for the inside of the shape.
         seconds: Maximum time of the video to track in each direction.
         work: Maximum seconds to spend on each direction.
-        stop: Called regularly; if it returns true, tracking stops, and the result up to then is returned.
+        stop: Polled regularly; return true to stop early with a partial result.
     """
     target = _Target.at(source, shape, time, mask)
     earlier, later = (target.track(sign, seconds, work, stop) for sign in (-1, 1))
@@ -84,7 +84,7 @@ def follow_on(
     work: float = 60.0,
     stop: Callable[[], bool] = lambda: False,
 ) -> MovingShape:
-    """Track a moving shape again from its step at a time, up to its next key, or like `follow_shape` if there is none.
+    """Re-track a moving shape from a given time to its next key, or like `follow_shape` if there is none.
 
     Earlier steps, and those from the next key on, do not change. For arguments and errors, see `follow_shape`.
     """
@@ -185,7 +185,7 @@ class _Target:
         return _Trajectory(steps[:num_certain], lost=last_certain if is_lost else None)
 
     def simplified(self, way: Sequence[ShapeStep]) -> list[ShapeStep]:
-        """Remove steps, so that linear interpolation stays close to all of them (Douglas and Peucker, 1973)."""
+        """Simplify a path while keeping it close to all original steps (Douglas and Peucker, 1973)."""
         close = _CLOSE * self.factor * min(self.frame.shape[:2])
         values = np.array([(step.x, step.y, step.scale * self.size) for step in way], np.float64)
         times = np.array([step.time for step in way])

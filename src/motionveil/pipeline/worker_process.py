@@ -26,7 +26,7 @@ from .._core.errors import MotionveilError
 from .._core.interrupts import interrupts
 
 Value = TypeVar("Value")
-_PATIENCE = 10.0  # seconds for a process to clean up before it is killed
+_PATIENCE = 10.0  # grace period before a process is killed, in seconds
 
 
 class WorkerDiedError(MotionveilError):
@@ -37,7 +37,7 @@ class WorkerDiedError(MotionveilError):
 
 
 class WorkerProcess(Generic[Value]):
-    """A process that calls one function, as often as needed; a context manager.
+    """A reusable subprocess that runs one function; a context manager.
 
     Args:
         function: A function that can be pickled. It reports progress by calling its keyword argument `on_progress`.
@@ -120,7 +120,7 @@ def _exit() -> None:
 def _main() -> None:
     """Call a function until standard input is closed."""
     output = os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)  # redirect what libraries print
+    os.dup2(2, 1)  # send library output to stderr
 
     def send(kind: str, value: object) -> None:
         pickle.dump((kind, value), output)
@@ -130,7 +130,7 @@ def _main() -> None:
         if hasattr(signal, name):
             signal.signal(getattr(signal, name), signal.SIG_IGN)
     signal.signal(signal.SIGTERM, interrupts)
-    warnings.simplefilter("ignore")  # the parent process issues those of results
+    warnings.simplefilter("ignore")  # the parent re-issues warnings from the results
     calls: queue.Queue[tuple[Any, ...]] = queue.Queue()
     try:
         function = pickle.load(sys.stdin.buffer)

@@ -1,4 +1,4 @@
-"""Objects that were wrongly detected as people: they are tracked, and stay visible."""
+"""Tracks objects that were mistaken for people, so that they stay visible."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from ..people.body import occupied
 from .people import Pick, check_place, check_times
 from .region import Derived, Region
 
-_SHORT_SIDE = 144  # of the grid on which the object is tracked, in cells
+_SHORT_SIDE = 144  # short side of the tracking grid, in cells
 _DETECTED = 0.3  # opacity above which a cell counts as detected
 _MARGIN = 2.0  # cells around the object that stay visible too
-_GROWTH = 1.5  # maximum factor of its area between frames; with more, it has merged with a person next to it
+_GROWTH = 1.5  # maximum area growth per frame; more means it has merged with a nearby person
 
 
 class FalseDetection(Derived):
@@ -31,6 +31,11 @@ class FalseDetection(Derived):
 
     Raises:
         OptionError: While streaming, if the region covers nothing at the point.
+
+    Example:
+        ```
+        corrected = Difference(region, FalseDetection(region, Pick(320, 180, time=1.5)))
+        ```
     """
 
     def __init__(self, region: Region, pick: Pick) -> None:
@@ -43,7 +48,7 @@ class FalseDetection(Derived):
     def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip."""
         piece: ops.Mask | None = None
-        false_people = set[int]()  # numbers of people who were detected at the object: they are the same error
+        false_people = set[int]()  # IDs of people detected on the object: the same false positive
         is_over = False
         for clip, opacity in zip(clips, *opacities, strict=True):
             size = (clip.frames.shape[1], clip.frames.shape[2])

@@ -22,21 +22,21 @@ from ..ops import Mask
 
 Labels = npt.NDArray[np.int32]
 
-COVERED = 0.5  # opacity from which a cell counts as detected
+COVERED = 0.5  # opacity threshold for a detection
 _MISSED = 0.4  # fraction of a piece that must be uncovered for it to count as missed
 # The depth of a mask is the maximum distance of its cells from its edge.
 _LIMB_DEPTH = 0.0125  # minimum depth of a missed limb, relative to the short side; thinner parts are caused by motion
 _BODY_DEPTH = 0.03  # the same for a new person who merges with another piece
 _COMPACT = 0.33  # and relative to the root of its area; crescents are caused by the motion of the known person
 _SMALLEST = 2  # minimum size of a tracked piece, in cells
-_FAINT = 0.05  # minimum mean saliency of a missed part that is still there; with less, the limb has moved away
+_FAINT = 0.05  # minimum mean saliency of a missed part; below this, the limb has moved away
 _REPORT_AFTER = Fraction(3, 10)  # seconds for which a person must be missed before this is reported
 _LISTED = 8  # maximum number of moments in a message
 
 
 @dataclass(frozen=True)
 class Doubt:
-    """A moment to review: the network misses a person who was detected before, or a person who was to stay visible is
+    """A moment flagged for review: the network lost a person it had detected, or someone who should stay visible was
     hidden.
 
     Attributes:
@@ -97,7 +97,7 @@ class Piece:
         y: Row of its top edge.
         found: Time in seconds at which it was first missed.
         until: Time at which tracking ends.
-        doubtful: Whether it is a whole person or a head, so that missing it is reported as a moment of doubt.
+        doubtful: Whether it is a whole person or a head, so that a miss is flagged for review.
     """
 
     mask: Mask
@@ -221,7 +221,7 @@ class PendingFrame:
 class Following:
     """Covers missed people in one video. Call `advance` for each group of frames.
 
-    hold, look_back: see `Coverage`. on_doubt: called with each moment of doubt.
+    hold, look_back: see `Coverage`. on_doubt: called with each flagged moment.
     """
 
     def __init__(self, hold: float, look_back: float, on_doubt: Callable[[Doubt], None] | None = None) -> None:
@@ -264,7 +264,7 @@ class Following:
             people, heads = (ops.sample_numbers(labels, points) for labels in (last.people, last.heads))
             fresh = missed(people, heads, found, saliency, now, hold=self._hold)
             if last.usual is not None:
-                # People who are detected at full resolution only are always missed by the next keyframe: no doubt.
+                # The next keyframe always misses people found only at full resolution, so don't flag them.
                 usual = ops.sample_numbers(last.usual, points)
                 for piece in fresh:
                     part, mask = piece.within(usual)

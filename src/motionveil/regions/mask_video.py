@@ -33,6 +33,11 @@ class MaskVideo:
     Raises:
         InputError: If it cannot be read.
         OptionError: While streaming, if there are fewer masks than frames, or (`whole`) more.
+
+    Example:
+        ```
+        region = MaskVideo("masks.mp4")
+        ```
     """
 
     def __init__(self, path: str | Path, *, skip: int = 0, whole: bool = True) -> None:
@@ -43,7 +48,7 @@ class MaskVideo:
         self.path, self.skip, self.whole = path, skip, whole
 
     def __repr__(self) -> str:
-        # Without the folder, as manifests contain this text.
+        # Omit the directory: the repr goes into manifests.
         return f"MaskVideo({source_name(self.path)!r})"
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
@@ -68,7 +73,7 @@ class MaskVideo:
                 )
 
     def _masks(self) -> Generator[Float32Array]:
-        """The masks (h, w), from the first needed one on."""
+        """Yield the masks (h, w), starting at the first one needed."""
         with open_source(self.path) as opened:
             frames = (_TABLE[frame.max(-1)] for clip in opened for frame in clip.frames)
             yield from repeat(next(frames)) if self._is_picture else islice(frames, self.skip, None)

@@ -1,4 +1,4 @@
-"""Objects, which a detector finds twice a second and at cuts, and optical flow tracks in between."""
+"""Object regions: detected twice a second and at cuts, and tracked by optical flow in between."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from .._core.sections import SECTION
 from .._core.types import Clip, Float32Array, UInt8Array
 from ..detection.frames import Frame, groups_of, per_clip
 
-_NEW, _KNOWN = 0.5, 0.3  # minimum scores of new objects, and of those that are tracked already
-_MAX_RATIO, _MAX_DISTANCE = 2.5, 2.0  # of two boxes of the same object: ratio of areas, and distance relative to sizes
+_NEW, _KNOWN = 0.5, 0.3  # score thresholds for new and for already tracked objects
+_MAX_RATIO, _MAX_DISTANCE = 2.5, 2.0  # limits for matching two boxes: area ratio, and distance relative to size
 _HOLD, _LOOK_BACK = Fraction(1), Fraction(1, 2)  # seconds covered after the last detection, and before the first one
 _MARGIN, _MIN_MARGIN = 0.05, 0.005  # on each side of a box, relative to the box; minimum relative to the short side
 

@@ -23,6 +23,11 @@ class Region(Protocol):
     """Where to replace pixels. Holds settings only; the state for one video lives in the generator of `stream`.
 
     A region that also knows which `Part` each cell shows has a method `see`, which yields `Seen`.
+
+    Example:
+        ```
+        region: Region = Rectangle(0, 0, 200, 80)
+        ```
     """
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
@@ -46,7 +51,7 @@ def seen(region: Region, clips: Iterable[Clip]) -> Iterator[Seen]:
 
 
 class Things:
-    """Labels everything that a region hides with one `Part`, for regions that hide anything but people."""
+    """Labels a whole region with one `Part`. For regions that do not hide people."""
 
     def __init__(self, region: Region, part: Part = Part.OTHER) -> None:
         self.region, self.part = region, part
@@ -59,7 +64,7 @@ class Things:
         return self.region.stream(clips)
 
     def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
-        """The same with `Clip.what`."""
+        """Like `stream`, but also yields `Clip.what`."""
         for opacity in self.region.stream(clips):
             yield Seen(opacity, tuple(things_in(each, self.part) for each in opacity))
 
@@ -79,14 +84,14 @@ class Derived(ABC):
 
     @abstractmethod
     def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
-        """Yield the opacity (T, H, W) of each clip. opacities: for each part, an iterator over its own."""
+        """Yield the opacity (T, H, W) of each clip. opacities: one iterator per part."""
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip; reads as far ahead as the parts do."""
         return (each.opacity for each in self.see(clips))
 
     def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
-        """The same with `Clip.what`, combined from those of all parts."""
+        """Like `stream`, but also yields `Clip.what`, merged from all parts."""
         regions = everything_in(self)
         uses = Counter(id(part) for region in regions if isinstance(region, Derived) for part in region.parts)
         streams: dict[int, list[Iterator[Float32Array]]] = {}
@@ -95,7 +100,7 @@ class Derived(ABC):
         for region, own in zip(reversed(regions), fork(clips, len(regions)), strict=True):
             if isinstance(region, Derived):
                 inputs = [streams[id(part)].pop() for part in region.parts]
-                if region.begins_with_figure:  # of several, the outermost counts
+                if region.begins_with_figure:  # the outermost one wins
                     inputs[0], figure = fork(inputs[0])
                 opacities = region.derive(own, inputs)
             else:
@@ -112,7 +117,7 @@ class Derived(ABC):
 
 
 def _merged(first: UInt8Array | None, other: UInt8Array | None) -> UInt8Array | None:
-    """Merge two entries of `Clip.what`, of which the first has priority, on the grid of the first."""
+    """Merge two `Clip.what` entries. The first takes priority and sets the grid."""
     if first is None or other is None:
         return other if first is None else first
     return np.where(first, first, ops.resize_labels(other, (first.shape[0], first.shape[1])))
@@ -125,7 +130,7 @@ def _limited(figure: Float32Array, what: UInt8Array | None) -> UInt8Array:
 
 
 def everything_in(region: Region) -> list[Region]:
-    """A region and all regions it is composed of, each once and before its parts."""
+    """A region and all its descendants, without duplicates, parents first."""
     found: dict[int, Region] = {}
 
     def visit(one: Region) -> None:
@@ -156,21 +161,39 @@ class _Pointwise(Derived):
 
 
 class Union(_Pointwise):
-    """The union of regions: the maximum of their opacities."""
+    """The union of regions: the maximum of their opacities.
+
+    Example:
+        ```
+        both_edges = Union(Rectangle(0, 0, "10%", "100%"), Rectangle("90%", 0, "10%", "100%"))
+        ```
+    """
 
     def _combined(self, *maps: Float32Array) -> Float32Array:
         return ops.greatest(maps)
 
 
 class Intersection(_Pointwise):
-    """The intersection of regions: the minimum of their opacities."""
+    """The intersection of regions: the minimum of their opacities.
+
+    Example:
+        ```
+        people_on_left = Intersection(MaskVideo("people.mp4"), Rectangle(0, 0, "50%", "100%"))
+        ```
+    """
 
     def _combined(self, *maps: Float32Array) -> Float32Array:
         return 1 - ops.greatest([1 - each for each in maps])
 
 
 class Difference(_Pointwise):
-    """A region minus another one: a (1 - b)."""
+    """A region minus another one: a (1 - b).
+
+    Example:
+        ```
+        all_but_logo = Difference(WholeFrame(), Rectangle(0, 0, 200, 80))
+        ```
+    """
 
     def __init__(self, region: Region, without: Region) -> None:
         super().__init__(region, without)
@@ -180,7 +203,13 @@ class Difference(_Pointwise):
 
 
 class Inverse(_Pointwise):
-    """The complement of a region: 1 - a."""
+    """The complement of a region: 1 - a.
+
+    Example:
+        ```
+        border = Inverse(Rectangle("10%", "10%", "80%", "80%"))
+        ```
+    """
 
     def __init__(self, region: Region) -> None:
         super().__init__(region)
@@ -193,6 +222,11 @@ class Strength(_Pointwise):
     """A region whose opacity is multiplied by a factor in (0, 1] (``afd_combine_level`` in the published code).
 
     For research only: below 1, the original remains visible everywhere, which protects nobody.
+
+    Example:
+        ```
+        half_opaque = Strength(WholeFrame(), 0.5)
+        ```
     """
 
     def __init__(self, region: Region, factor: float) -> None:
@@ -211,7 +245,12 @@ class Strength(_Pointwise):
 class FigureOnGround(Derived):
     """The whole frame, divided into a figure, which is a region, and the ground. Fillers may draw them differently.
 
-    Opacity is 1 everywhere, so that people who are missed are hidden as well: as a part of the ground.
+    Opacity is 1 everywhere, so missed people are still hidden as part of the ground.
+
+    Example:
+        ```
+        region = FigureOnGround(MaskVideo("people.mp4"))
+        ```
     """
 
     begins_with_figure = True

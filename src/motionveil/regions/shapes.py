@@ -21,12 +21,18 @@ from .following import Doubt
 Length = float | str
 """Pixels of the frame as it is read, or text like ``12.5%`` of its width (for x) or height (for y)."""
 Box = tuple[float, float, float, float]  # (left, top, right, bottom) in pixels
-_MOST = 100_000  # steps of a moving shape
-_TOLERANCE = 0.001  # seconds by which the times of steps and doubts may differ, as they are rounded
+_MOST = 100_000  # maximum steps per moving shape
+_TOLERANCE = 0.001  # rounding tolerance for step and doubt times, in seconds
 
 
 class WholeFrame:
-    """The whole frame."""
+    """The whole frame.
+
+    Example:
+        ```
+        region = WholeFrame()
+        ```
+    """
 
     def __repr__(self) -> str:
         return "WholeFrame()"
@@ -101,6 +107,11 @@ class Rectangle(Shape):
 
     Raises:
         OptionError: For invalid lengths or times.
+
+    Example:
+        ```
+        top_strip = Rectangle(0, 0, "100%", 80, start=2.0, end=5.0)
+        ```
     """
 
     x: Length
@@ -126,14 +137,14 @@ class Rectangle(Shape):
         return inside
 
     def box(self) -> Box:
-        """(left, top, right, bottom) in pixels. Raises OptionError where it is given as percentages."""
+        """(left, top, right, bottom) in pixels. Raises OptionError if the shape uses percentages."""
         x, y, width, height = (_in_pixels(length) for length in (self.x, self.y, self.width, self.height))
         return x, y, x + width, y + height
 
     def moved(self, x: float, y: float, scale: float = 1.0, stretch: float = 1.0) -> Self:
-        """The shape with its centre moved by (x, y) pixels, scaled about it. stretch: a further factor of its height.
+        """The shape with its centre moved by (x, y) pixels, scaled about it. stretch: extra vertical scale.
 
-        Raises OptionError where it is given as percentages.
+        Raises OptionError if the shape uses percentages.
         """
         left, top, right, bottom = box = self.box()
         (left, top), (right, bottom) = _transformed([(left, top), (right, bottom)], box, x, y, scale, stretch)
@@ -146,10 +157,15 @@ class Polygon(Shape):
 
     Args:
         points: Vertices, in pixels or as percentages.
-        start: See `Rectangle`, as for `end`.
+        start: Start time in seconds; see `Rectangle`, also for `end`.
 
     Raises:
         OptionError: For fewer points, or invalid lengths or times.
+
+    Example:
+        ```
+        corner = Polygon(((0, 0), ("50%", 0), (0, "50%")))
+        ```
     """
 
     points: tuple[tuple[Length, Length], ...]
@@ -182,7 +198,7 @@ class Stroke(Shape):
     Args:
         points: One or more.
         radius: Half the width of the brush.
-        start: See `Rectangle`, as for `end`.
+        start: Start time in seconds; see `Rectangle`, also for `end`.
 
     Raises:
         OptionError: For invalid numbers or times.
@@ -218,7 +234,7 @@ class Stroke(Shape):
 class ShapeStep(NamedTuple):
     """The position and size of a shape at a time (seconds on the source's clock), relative to those it was drawn with.
 
-    x, y: displacement in pixels. scale: factor of its size, about its centre. stretch: a further factor of its height.
+    x, y: displacement in pixels. scale: scale factor about the centre. stretch: extra vertical scale.
     """
 
     time: float
@@ -312,7 +328,7 @@ def _in_pixels(length: Length) -> float:
 
 
 def pixels_of(length: Length, side: int) -> float:
-    """A length in pixels, given the side of the frame along it. Raises OptionError if it is not a valid length."""
+    """Convert a length to pixels, given the frame size along its axis. Raises OptionError if invalid."""
     text = str(length).strip()
     if not re.fullmatch(r"[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d{1,2})?%?", text) or abs(float(text.rstrip("%"))) > 1e6:
         raise OptionError(f"invalid length {text!r}; give pixels like 120, or a percentage of the frame like 12.5%")

@@ -31,7 +31,7 @@ class Where:
         except_areas: Shapes that are never hidden.
         except_masks: Masks that are never hidden.
         keep: People who stay visible, see `KeptPeople`.
-        keep_people: The same by their numbers, see `Person`.
+        keep_people: People who stay visible, by number; see `Person`.
         only_people: Hide only the people with these numbers, and those whose number is in doubt.
         leave_out: False detections of the templates in `hide`, which stay visible, see `FalseDetection`.
         strength: See `Strength`.
@@ -112,7 +112,7 @@ class Where:
             objects: The region of `objects`, see `needs_detector`.
             on_ground: Whether the selection, or its inverse, is the figure, and all around it is replaced too; see
                 `FigureOnGround`.
-            skip: See `MaskVideo`, as for `whole`.
+            skip: Passed to `MaskVideo`, along with `whole`.
             on_doubt: See `KeptPeople`.
         """
 
@@ -193,5 +193,5 @@ def _shape_of(record: Mapping[str, Any]) -> Shape:
 
 
 def _any(regions: Sequence[Region]) -> Region:
-    """The union of regions, of which there is at least one."""
+    """The union of one or more regions."""
     return regions[0] if len(regions) == 1 else Union(*regions)

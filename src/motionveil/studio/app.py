@@ -43,11 +43,11 @@ from .workspace import FilmRun, MissingError, Project, Workspace, size_of
 
 STATIC = Path(__file__).resolve().parent / "static"
 ASSETS = {"index.html": "text/html", "app.js": "text/javascript", "app.css": "text/css", "icon.svg": "image/svg+xml"}
-"""File of the page → media type. Some systems would guess wrong ones, also for videos."""
+"""Static file → media type. Explicit, because some systems guess wrong, even for videos."""
 _TYPES = {".mp4": "video/mp4", ".m4v": "video/mp4", ".mov": "video/quicktime", ".webm": "video/webm"}
-_FILLS = ("stand_in", "motion_noise", "solid", "static_noise", "pixelate", "blur")  # in the order of the page
-_MAX_JSON, _MAX_UPLOAD = 1_000_000, 20_000_000_000  # bytes of a request
-_PLAYED = 3.0  # seconds of the result that are played
+_FILLS = ("stand_in", "motion_noise", "solid", "static_noise", "pixelate", "blur")  # in display order
+_MAX_JSON, _MAX_UPLOAD = 1_000_000, 20_000_000_000  # request size limits, in bytes
+_PLAYED = 3.0  # length of the playback preview, in seconds
 _REPORT_POLICY = (
     "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; sandbox"
@@ -58,9 +58,8 @@ _REPORT_POLICY = (
 class Studio:
     """The endpoints.
 
-    Those that are not `async` run in threads. They receive what their parameters name: the project and the run in the
-    path, other parts of the path, parameters of the query, and the JSON object in the `body`. A project that they
-    return is described to the page.
+    Synchronous endpoints run in threads. Arguments are injected by name: the project and run from the path, other path
+    and query parameters, and the JSON `body`. A returned project is serialised for the page.
 
     Args:
         workspace: The projects.
@@ -75,7 +74,7 @@ class Studio:
         self._workspace, self._queue, self._others, self._is_closing = workspace, queue, others, is_closing
         self._previewer = Previewer(workspace)
         self._frame_lock = asyncio.Lock()
-        self._played = 0.0  # progress of the section that is being created for the player, in [0, 1]
+        self._played = 0.0  # rendering progress of the playback preview, in [0, 1]
 
     def application(self) -> Starlette:
         """Create the ASGI application."""
@@ -150,7 +149,7 @@ class Studio:
         return JSONResponse({"error": text}, status)
 
     def _described(self, project: Project) -> dict[str, Any]:
-        """A project with what the page derives from it."""
+        """Serialise a project, with the derived fields that the page needs."""
         record, settings = project.as_record(), project.settings
         for run in record["runs"]:
             run["notices"] = [_without_options(text) for text in run["notices"]]
@@ -215,7 +214,7 @@ class Studio:
         return {"projects": [self._described(project) for project in projects], "others": others}
 
     async def _upload(self, request: Request) -> Response:
-        """Create a project from the video in the body of the request."""
+        """Create a project from the video in the request body."""
         size, name = request.headers.get("content-length", ""), request.query_params.get("name", "")
         if not size.isdigit():
             raise HTTPException(411, "the browser did not send the size of the video; try another browser")
@@ -293,7 +292,7 @@ class Studio:
         if view not in ("original", "hidden", "result", "matches"):
             raise HTTPException(422, "view must be original, hidden, result or matches")
         async with self._frame_lock:
-            # While a slider is moved, the page cancels requests for the frames in between.
+            # The page cancels stale frame requests while the user scrubs.
             if await request.is_disconnected():
                 return Response(status_code=204)
             picture = await run_in_threadpool(self._previewer.picture, project, time, view, name)
@@ -363,7 +362,7 @@ class Studio:
         return await task
 
     def _find_people(self, project: Project) -> Response:
-        """Start to find the people in a video."""
+        """Start detecting people in a video."""
         self._queue.find_people(project.id)
         return Response(status_code=202)
 
@@ -377,7 +376,7 @@ class Studio:
         return [person.as_record() for person in cast.people.values()]
 
     def _person(self, project: Project, number: int) -> Response:
-        """The picture of a person."""
+        """A person's thumbnail."""
         return _file(self._workspace.people_folder(project) / f"{number}.jpg", "there is no such person")
 
     def _film(self, project: Project) -> Response:
@@ -385,12 +384,12 @@ class Studio:
         return _file(self._workspace.source(project), "browsers cannot play folders of images")
 
     def _start_run(self, project: Project, body: Mapping[str, Any]) -> Project:
-        """Start to create the result: {preview}."""
+        """Start a run: {preview}."""
         self._queue.create_video(project.id, with_preview=body.get("preview") is True)
         return self._workspace.find(project.id)
 
     def _end_run(self, project: Project, run: FilmRun) -> Project:
-        """Cancel a run, or delete its outputs if it is over."""
+        """Cancel a run, or delete its outputs if it has finished."""
         self._queue.cancel(Task("video", project.id, run.id), Task("audit", project.id, run.id))
         if run.is_over:
             self._workspace.change(project.id, lambda old: old.without_run(run.id))
@@ -404,7 +403,7 @@ class Studio:
         return _file(path, "this result no longer exists", headers)
 
     def _run_file(self, project: Project, run: FilmRun, kind: str) -> Response:
-        """A further output of a run: preview, sheet or record."""
+        """An additional output of a run: preview, sheet or record."""
         output = self._output(project, run)
         names = {
             "preview": (f"{output.stem}.preview.mp4", "_preview.mp4"),
@@ -444,7 +443,7 @@ class Studio:
 
 
 async def _read_json(request: Request) -> dict[str, Any]:
-    """Read the JSON object in the body of a request. Raises HTTPException if there is none, or it is too large."""
+    """Parse the request body as a JSON object. Raises HTTPException if it is invalid or too large."""
     data = b""
     async for part in request.stream():
         data += part
@@ -475,7 +474,7 @@ def _seconds(text: str) -> float:
 
 
 def _file(path: Path, missing: str, headers: Mapping[str, str] | None = None) -> Response:
-    """The response with a file. Raises MissingError with this message if it does not exist."""
+    """Return a file response. Raises MissingError with this message if it does not exist."""
     if not path.is_file():
         raise MissingError(missing)
     return FileResponse(path, media_type=_TYPES.get(path.suffix.lower()), headers=headers)
@@ -487,12 +486,12 @@ def _download(project: Project, ending: str) -> dict[str, str]:
 
 
 def _without_options(text: str) -> str:
-    """Remove advice that names options of the command line from a message."""
+    """Strip hints about command-line options from a message."""
     return re.sub(r"; [^;]*--.*", "", text)
 
 
 def _zipped(files: Sequence[tuple[str, Path]]) -> Iterator[bytes]:
-    """Create a ZIP archive while it is sent. files: Pairs of a name in the archive and a path."""
+    """Stream a ZIP archive. files: (archive name, path) pairs."""
     reader, writer = os.pipe()
 
     def write() -> None:

@@ -1,7 +1,8 @@
 """Access control: ASGI middleware that accepts only browsers that opened the printed URL.
 
-The URL contains a token for a single use, which is exchanged for a cookie (HttpOnly, SameSite=Strict); then a new URL
-is printed. Cross-site requests are rejected by the headers Origin and Sec-Fetch-Site, and DNS rebinding by Host.
+The URL contains a one-time token, which is exchanged for a cookie (HttpOnly, SameSite=Strict); then a new URL is
+printed. Cross-site requests are rejected by checking the Origin and Sec-Fetch-Site headers, and DNS rebinding by
+checking Host.
 """
 
 import hmac
@@ -14,7 +15,7 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.responses import PlainTextResponse, RedirectResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-_HEADERS = {  # of every response
+_HEADERS = {  # sent with every response
     "Content-Security-Policy": (
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; media-src 'self' blob:; "
         "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -35,8 +36,8 @@ class Guard:
     Args:
         app: The application to protect.
         port: The port of the server.
-        session: The value of the cookie.
-        on_new_token: Called after the token was used, and replaced by another one.
+        session: The session cookie's value.
+        on_new_token: Called after a used token is rotated.
     """
 
     def __init__(self, app: ASGIApp, *, port: int, session: str, on_new_token: Callable[[], None]) -> None:
@@ -60,7 +61,7 @@ class Guard:
         await (self._refusal(scope) or self._app)(scope, receive, send_safely)
 
     def _refusal(self, scope: Scope) -> ASGIApp | None:
-        """The response to a request that must not reach the application; None for others."""
+        """Return a response that blocks the request, or None to let it through."""
         headers = Headers(scope=scope)
         if headers.get("host") not in self._hosts:
             return PlainTextResponse("Please use the address 127.0.0.1.\n", 403)

@@ -1,4 +1,4 @@
-"""The servers of the studio, and of the page to click on a point. They accept connections from this computer only."""
+"""Servers for the studio and the point picker. Both listen on localhost only."""
 
 import logging
 import re
@@ -29,7 +29,7 @@ from .workspace import Workspace, find_videos
 
 HOST = "127.0.0.1"
 SESSION_FILE = "session"
-"""Contains port and session key of the last studio in a workspace, so that open pages can reconnect to the next one."""
+"""Stores the workspace's last port and session key, so that open pages can reconnect after a restart."""
 
 
 class Server(uvicorn.Server):
@@ -39,7 +39,7 @@ class Server(uvicorn.Server):
         application: The application.
         listener: The socket.
         session: See `Guard`.
-        on_new_url: Called with another URL after one was used.
+        on_new_url: Called with a fresh URL each time one is used.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class Server(uvicorn.Server):
 
     @property
     def url(self) -> str:
-        """The URL that admits the next browser."""
+        """The current one-time login URL."""
         return f"http://{HOST}:{self.port}/?token={self._guard.token}"
 
     def serve_pages(self, *, browser: bool = True) -> None:
@@ -73,11 +73,11 @@ class Server(uvicorn.Server):
     def handle_exit(self, sig: int, frame: FrameType | None) -> None:
         """Stop the server on a signal. Unlike uvicorn's version, this does not raise it again afterwards."""
         self.should_exit = True
-        logging.getLogger("uvicorn.error").setLevel(logging.CRITICAL)  # do not report requests that are aborted
+        logging.getLogger("uvicorn.error").setLevel(logging.CRITICAL)  # don't log aborted requests
 
 
 def listen(port: int = 0, preferred: int = 0) -> socket.socket:
-    """Open a listening socket on this port, or for 0 on the preferred one if it is free, otherwise on any.
+    """Listen on this port. For port 0, try the preferred port, then any free one.
 
     Raises:
         OptionError: If the port is not available.

@@ -1,4 +1,4 @@
-"""Projects, each with a video, its settings, runs and the review of their results, and the folder that stores them."""
+"""Projects (a video with its settings, runs and reviews) and their storage on disk."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ..pipeline.settings_file import PROJECT_FORMAT, Settings
 from ..video import IMAGE_SUFFIXES, VIDEO_SUFFIXES, probe, recognise, source_name
 
 PROJECT_FILE = "project.json"
-_SPARE = 500_000_000  # bytes that are left free on the disk
+_SPARE = 500_000_000  # disk space to keep free, in bytes
 WorkState = Literal["waiting", "running", "done", "failed", "cancelled"]
 
 
@@ -34,7 +34,7 @@ class Film:
 
     name: str  # to display; never used as a path
     stored: str | None  # file name in the folder of the project, for uploads
-    path: str | None  # of a local video, which is not copied
+    path: str | None  # path of a local video, which is not copied
     size: int  # bytes
     width: int
     height: int
@@ -82,7 +82,7 @@ class RunAudit(_Work):
     """The audit of a result."""
 
     state: WorkState
-    level: str | None = None  # of its verdict, see `audit.Audit`
+    level: str | None = None  # verdict level, see `audit.Audit`
     headline: str | None = None
     coverage: Sequence[Mapping[str, Any]] = ()  # name of each attribute, mean and least fraction replaced, and its time
     error: str | None = None
@@ -95,7 +95,7 @@ class FilmRun(_Work):
     id: str
     state: WorkState
     created: str
-    settings: Settings  # those of the project when it started
+    settings: Settings  # snapshot of the project's settings at the start
     with_preview: bool = False
     finished: str | None = None
     output: str | None = None  # file name in the folder of the run
@@ -109,7 +109,7 @@ class FilmRun(_Work):
 
 @dataclass(frozen=True)
 class Mark:
-    """The review of a moment by a person."""
+    """A reviewer's decision on a moment."""
 
     run: str
     moment: int  # its index in the run
@@ -130,12 +130,12 @@ class Project:
     settings: Settings = field(default_factory=Settings)
     runs: Sequence[FilmRun] = ()
     marks: Sequence[Mark] = ()
-    revision: int = 0  # number of changes of the settings
+    revision: int = 0  # incremented on each settings change
     people: Literal["unknown", "found", "failed"] = "unknown"  # whether they are known, see `cast`
 
     @property
     def version(self) -> str:
-        """Differs after every change."""
+        """A value that changes on every update."""
         return f"{self.changed} {self.people}"
 
     def run(self, identifier: str) -> FilmRun | None:
@@ -255,7 +255,7 @@ class Workspace:
             yield cls(folder, keep_days)
 
     def projects(self) -> list[Project]:
-        """All projects, the last changed one first."""
+        """All projects, most recently changed first."""
         with self._lock:
             return sorted(self._projects.values(), key=lambda project: project.changed, reverse=True)
 
@@ -275,7 +275,7 @@ class Workspace:
         return project, run
 
     def change(self, identifier: str, changed: Callable[[Project], Project]) -> Project:
-        """Replace a project by the result of a function, and save it. After an error, it is unchanged."""
+        """Apply a function to a project and save the result. On error, the project is unchanged."""
         with self._lock:
             project = changed(self.find(identifier))
             try:
@@ -305,7 +305,7 @@ class Workspace:
         return self.folder / project.id / "people"
 
     def message(self, identifier: str, error: Exception) -> str:
-        """The message of an error, with the name of the video instead of paths in the workspace."""
+        """Format an error, replacing workspace paths with the video's name."""
         project = self._projects.get(identifier)
         if project is None:
             return str(error)

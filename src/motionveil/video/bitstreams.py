@@ -59,7 +59,7 @@ def _is_truncated_matroska(data: mmap.mmap) -> bool:
             width = 9 - int.from_bytes(data[at : at + 1]).bit_length()
             if at + width > len(data):
                 return True
-            if width == 9:  # the structure cannot be followed
+            if width == 9:  # malformed
                 return False
             numbers.append(int.from_bytes(data[at : at + width]))
             at += width
@@ -115,13 +115,13 @@ def has_alpha_layer(extradata: bytes) -> bool:
         number(64)
         if number(1):
             golomb()
-        if golomb():  # parameters of a buffer, which are not parsed
+        if golomb():  # buffer parameters, not parsed
             return True
     if not number(1):
         return False
     at += -at % 8
     skip_profile(8)
-    return bool(number(17) >> 12 & 1)  # a flag, then sixteen kinds of layers, of which the fourth is auxiliary
+    return bool(number(17) >> 12 & 1)  # a flag, then a 16-bit mask of layer types; the fourth is auxiliary
 
 
 _UPRIGHT = struct.pack("=9i", 65536, 0, 0, 0, 65536, 0, 0, 0, 1 << 30)
@@ -145,7 +145,7 @@ class DisplayOrientation:
     def mark(self, packet: av.Packet[Any], part: int) -> None:
         """Attach the current orientation to a packet, for its frame. Takes packets in decoding order.
 
-        part: number of the recording, in a file of joined ones.
+        part: index of the recording in a concatenated file.
         """
         header, messages, parameters = (2, 39, 33) if self._is_hevc else (1, 6, 7)
         units = [(unit[0] >> 1 & 63 if self._is_hevc else unit[0] & 31, unit) for unit in self._units(packet)]

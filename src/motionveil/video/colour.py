@@ -213,7 +213,7 @@ def colours_of(frame: av.VideoFrame) -> Colours | None:
     found = side_data(frame)
     screen, light = (bytes(found.get(k) or b"") for k in ("MASTERING_DISPLAY_METADATA", "CONTENT_LIGHT_LEVEL"))
     mastering = None
-    if len(screen) >= 88:  # FFmpeg's AVMasteringDisplayMetadata: fractions, then which of them are known
+    if len(screen) >= 88:  # FFmpeg's AVMasteringDisplayMetadata: fractions, then presence flags
         *numbers, has_primaries, has_luminance = struct.unpack_from("=22i", screen)
         if has_primaries and has_luminance and 0 not in numbers[1::2]:
             mastering = tuple(top / bottom for top, bottom in zip(numbers[::2], numbers[1::2], strict=True))

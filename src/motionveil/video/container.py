@@ -1,4 +1,4 @@
-"""Opening of files, pipes and containers, and the side data of frames."""
+"""Opens files, pipes and containers, and reads frame side data."""
 
 from __future__ import annotations
 
@@ -135,8 +135,8 @@ def is_scrambled(location: Location) -> bool:
 def side_data(frame: av.VideoFrame) -> Any:
     """The side data of a frame: a mapping by type, such as DISPLAYMATRIX. [:] gives a list, as types may repeat.
 
-    `frame.side_data` would keep an object that refers to the frame, so that frames are freed only by Python's garbage
-    collector: hundreds of megabytes later.
+    `frame.side_data` creates a reference cycle, so hundreds of megabytes of frames would pile up before the garbage
+    collector frees them.
     """
     return cast(Any, SideDataContainer)(frame)
 
@@ -150,11 +150,11 @@ class Pipe:
     def __init__(self, name: str, descriptor: int | None) -> None:
         self.name, self._descriptor = name, descriptor
         self.head = b""
-        """Data that was received by `receive`, to be returned by `read` first."""
+        """Data buffered from `receive`, which `read` returns first."""
         self._cancelled = self._has_notified = False
 
     def read(self, size: int) -> bytes:
-        """Read up to `size` bytes for FFmpeg; none at the end and after `cancel`."""
+        """Read up to `size` bytes for FFmpeg; empty at EOF or after `cancel`."""
         if self.head:
             part, self.head = self.head[:size], self.head[size:]
             return part
@@ -164,11 +164,11 @@ class Pipe:
             self._cancelled = True  # FFmpeg may read again before it passes the interrupt on
             if not interrupts.received:
                 raise
-            # FFmpeg would print the error and continue. Simulate the end; `Decoder.packets` raises the interrupt.
+            # FFmpeg would print the error and continue. Simulate EOF; `Decoder.packets` raises the interrupt.
             return b""
 
     def receive(self, size: int) -> bytes:
-        """Wait for up to `size` bytes; none at the end and after `cancel`."""
+        """Wait for up to `size` bytes; empty at EOF or after `cancel`."""
         if self._descriptor is None:
             return sys.stdin.buffer.read(size)
         since = time.monotonic()

@@ -60,8 +60,8 @@ class _VideoFile:
 class Encoder(_VideoFile):
     """Encodes frames. ``info.start`` becomes time 0, and the last frame ends where the source ends.
 
-    Each frame is encoded when the next one arrives, because its duration is unknown before. options: for quality and
-    speed, see `Encoding.options`. deep: write 10 bits, in the colours given in ``info``.
+    Each frame is encoded when the next one arrives, because its duration is not known until then. options: for quality
+    and speed, see `Encoding.options`. deep: write 10 bits, in the colours given in ``info``.
     """
 
     def __init__(
@@ -223,7 +223,7 @@ class EncodedPart(NamedTuple):
 
 
 class Joiner(_VideoFile):
-    """Joins video files that were encoded with the same settings, without encoding them again."""
+    """Concatenates video files with identical encoder settings, without re-encoding."""
 
     def __init__(self, path: Path, info: VideoInfo, container: Container, parts: Sequence[EncodedPart]) -> None:
         super().__init__(path, info, container)
@@ -330,7 +330,7 @@ class AudioTracks:
                 packet.dts -= ticks
                 packet.stream = self._copied[index]
                 decoded = packet.dts * packet.time_base
-                # Timestamps must not decrease, so packets of overlapping recordings that come too late are dropped.
+                # Timestamps must be monotonic, so drop late packets from overlapping recordings.
                 if packet.pts >= 0 and (index not in lasts or decoded > lasts[index]):
                     lasts[index] = decoded
                     yield packet

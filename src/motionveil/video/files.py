@@ -1,4 +1,4 @@
-"""Interprets names of sources, finds the images of sequences, and recognises files by their contents.
+"""Parses source names, lists image sequences, and sniffs file types.
 
 All packages use these functions, so that a name means the same everywhere.
 """
@@ -23,7 +23,7 @@ FileKind = Literal["video", "image", "other"]
 NUMBER = r"(%0?\d{0,2}d)(?![a-zA-Z])"
 """The frame number in a pattern."""
 
-_STILL_BRANDS = (b"heic", b"heix", b"heim", b"heis", b"mif1", b"mif2", b"avif", b"heif")  # of the HEIF container
+_STILL_BRANDS = (b"heic", b"heix", b"heim", b"heis", b"mif1", b"mif2", b"avif", b"heif")  # HEIF brands
 _MOVING_BRANDS = (b"msf1", b"hevc", b"hevx", b"hevm", b"hevs", b"avis")
 _CONTAINERS = re.compile(  # first bytes of MP4, Matroska, AVI, ASF, FLV, Dahua and MPEG files
     rb".{4}(ftyp|moov|mdat)|\x1aE\xdf\xa3|RIFF.{4}AVI |0&\xb2u\x8ef\xcf\x11|FLV\x01|DHAV|\0\0\1\xba", re.DOTALL
@@ -31,7 +31,7 @@ _CONTAINERS = re.compile(  # first bytes of MP4, Matroska, AVI, ASF, FLV, Dahua 
 
 
 def meaning_of(source: str | Path | int) -> Meaning:
-    """The kind of a source. What exists is a file, whatever its name; only the text ``"-"`` is standard input."""
+    """Classify a source. An existing path is always a file; only the string ``"-"`` means standard input."""
     if isinstance(source, int):
         return "camera"
     if source == "-":
@@ -71,7 +71,7 @@ def can_reread(source: str | Path | int) -> bool:
 
 
 def source_name(source: str | Path | int) -> str:
-    """A name that is safe to share: without folders, and without user, password and query of a URL."""
+    """A name that is safe to share: no directories, URL credentials or query string."""
     meaning, text = meaning_of(source), str(source)
     if meaning == "camera":
         return f"camera{text.removeprefix('camera:')}"
@@ -114,8 +114,8 @@ def images_matching(pattern: str) -> list[Path]:
 def recognise(path: Path) -> FileKind:
     """Determine the type of a file. Do not call this for pipes and devices, which may block.
 
-    Files with the extension of a video or an image are not opened, so that large folders are fast. Others are judged by
-    their contents; those that begin like a video count as one, even if they are too damaged to be opened.
+    Files with a video or image extension are not opened, which keeps large folders fast. Others are sniffed: a file
+    with a video signature counts as a video, even if it is too corrupt to open.
     """
     suffix = path.suffix.lower()
     if suffix in IMAGE_SUFFIXES:
@@ -123,7 +123,7 @@ def recognise(path: Path) -> FileKind:
     if suffix in VIDEO_SUFFIXES or not os.access(path, os.R_OK):
         return "video"
     head = first_bytes(path, 4096)
-    if 0 not in head:  # text, in which FFmpeg might find the addresses of a playlist
+    if 0 not in head:  # text, which FFmpeg might read as a playlist of URLs
         return "other"
     if is_heif(head):
         return "image"
@@ -147,7 +147,7 @@ def is_image(path: Path) -> bool:
 
 
 def is_heif(head: bytes) -> bool:
-    """Whether these first bytes are those of a still image in a HEIF container."""
+    """Whether this file header belongs to a HEIF still image."""
     return head[4:8] == b"ftyp" and head[8:12] in _STILL_BRANDS
 
 

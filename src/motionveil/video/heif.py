@@ -143,7 +143,7 @@ def read_properties(body: bytes) -> dict[int, list[tuple[bytes, bytes]]]:
 
 
 def _numbers(body: bytes) -> Callable[[int], int]:
-    """A reader of unsigned numbers. Call it with the size in bytes of the next one. Raises ValueError at the end."""
+    """Return a function that reads the next n-byte unsigned integer. It raises ValueError at EOF."""
     file = BytesIO(body)
 
     def number(size: int) -> int:

@@ -79,7 +79,7 @@ class AnimationSource(Source):
                 ends.append(ends[-1] + length)
                 size = image.size
                 is_transparent |= image.mode == "RGBA"
-        except Exception as error:  # damage causes errors of all kinds
+        except Exception as error:  # corrupt files can raise anything
             if len(ends) == 1:
                 raise InputError(f"{path} is an animation that is damaged: convert it to MP4") from error
             is_damaged = True
@@ -97,13 +97,13 @@ class AnimationSource(Source):
             raise self._no_frames()
 
     def _frames(self) -> Iterator[tuple[UInt8Array, Fraction]]:
-        for time, (image, _) in zip(self._times, self._pictures(), strict=False):  # ends before damage
+        for time, (image, _) in zip(self._times, self._pictures(), strict=False):  # stops at the first corrupt frame
             if self.options.contains(time):
                 pixels = np.asarray(image)
                 yield (pixels if image.mode == "RGB" else over_black(pixels)), time
 
     def _pictures(self) -> Iterator[tuple[Image.Image, float]]:
-        """Yield the frames as RGB or RGBA, with durations in milliseconds. Damaged ones raise errors of any kind."""
+        """Yield the frames as RGB or RGBA, with durations in milliseconds. Corrupt frames can raise anything."""
         image = open_image(self._file)
         has_substitute = bool(image.info.get("default_image"))  # a still image for viewers without animations
         for index in range(has_substitute, getattr(image, "n_frames", 1)):
@@ -138,7 +138,7 @@ def read_photo(path: Path, *, check: bool = False) -> Photo:
     else:
         try:
             image, profile, count = _decode(file)
-        except Exception as error:  # damage causes errors of all kinds
+        except Exception as error:  # corrupt files can raise anything
             what = "not an image, or damaged" if file else "empty"
             raise InputError(f"{path} is {what}: remove or replace it") from error
     if count > 1:
@@ -153,9 +153,9 @@ def read_photo(path: Path, *, check: bool = False) -> Photo:
 
 
 def open_image(file: bytes) -> ImageFile.ImageFile:
-    """Open an image without decoding its pixels. Raises any error if it is not a supported image.
+    """Open an image without decoding its pixels. Unsupported files can raise any exception.
 
-    Like `Image.open`, but with a size limit of its own, because that of Pillow applies to the whole process.
+    Like `Image.open`, but with its own size limit, because Pillow's is process-wide.
     """
     Image.init()
     kinds = (Image.OPEN[name] for name in _FORMATS)
@@ -169,7 +169,7 @@ def open_image(file: bytes) -> ImageFile.ImageFile:
 
 
 def _decode(file: bytes) -> tuple[Image.Image, bytes, int]:
-    """Decode the first image in a file. Raises any error if it is damaged.
+    """Decode the first image in a file. Corrupt files can raise any exception.
 
     Returns:
         The upright image with 8 bits per channel; its ICC profile, empty if there is none; and the number of images.
@@ -184,7 +184,7 @@ def _decode(file: bytes) -> tuple[Image.Image, bytes, int]:
             sizes.append(image.size)
         count = sizes.count(size)
     image.load()
-    # Pillow truncates colours of 16 bits to 8 bits; in JPEG 2000, white even becomes black.
+    # Pillow truncates 16-bit colour to 8 bits; in JPEG 2000, white even becomes black.
     levels = np.asarray(image) if image.mode.startswith(("I", "F")) else None
     if levels is None and (image.format == "JPEG2000" or (image.format == "PNG" and file[24] == 16)):
         context: Any = av.CodecContext.create(str(image.format).lower(), "r")

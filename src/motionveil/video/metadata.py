@@ -124,7 +124,7 @@ def _unusual_boxes(path: Path) -> Iterator[str]:
 
 
 def _image_contents(data: bytes) -> Contents:
-    """List the contents of a JPEG, PNG, WebP or TIFF file. Parsing stops at damage."""
+    """List the contents of a JPEG, PNG, WebP or TIFF file. Parsing stops at corrupt data."""
     found = Contents("image")
     parse = next((parse for start, parse in _PARSERS.items() if data.startswith(start)), None)
     try:
@@ -136,16 +136,16 @@ def _image_contents(data: bytes) -> Contents:
                     _read_block(kind, body, found)
             else:
                 found.is_parsed = False
-    except Exception:  # damage causes errors of all kinds
+    except Exception:  # corrupt files can raise anything
         found.others.append("a part that cannot be read")
     return found
 
 
-# Iterators over (type, body) of the blocks of an image. The last one, without a type, is what follows the image.
+# Iterators over an image's (type, body) blocks. The last block has no type and holds trailing data.
 
 
 def _jpeg_segments(data: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """The type of a segment is the byte of its marker."""
+    """A segment's type is its marker byte."""
     at = 2
     while at < len(data):
         marker = data[at + 1]
@@ -283,7 +283,7 @@ class PhotoTags:
 def read_photo_tags(path: Path, named: Collection[str] = ()) -> PhotoTags:
     """Read the tags of a photo that may be kept: exposure and panorama data. Damaged tags are dropped.
 
-    named: what to include besides, `place` and `device`.
+    named: extra tag groups to include: `place`, `device`.
     """
     file, kept = read_file(path), Image.Exif()
     names: list[str] = []
@@ -295,7 +295,7 @@ def read_photo_tags(path: Path, named: Collection[str] = ()) -> PhotoTags:
                 (kept if directory is None else kept.get_ifd(directory))[tag] = value
                 names.append(name)
 
-    with suppress(Exception):  # damage causes errors of all kinds
+    with suppress(Exception):  # corrupt files can raise anything
         source = Image.Exif()
         if block := _EXIF_BLOCK.search(file):
             source.load(file[block.start(1) :])

@@ -15,8 +15,8 @@ import platformdirs
 from ..._core.errors import DependencyError, OptionError, WeightsError
 from ..._core.types import Float32Array
 
-Shapes = tuple[tuple[int, ...], ...]  # of the inputs, without the first axis
-Examples = Callable[[Shapes], Sequence[Any]]  # returns one array per input, with several items along the first axis
+Shapes = tuple[tuple[int, ...], ...]  # input shapes, without the batch axis
+Examples = Callable[[Shapes], Sequence[Any]]  # returns one batch per input
 
 ENGINES = {
     "openvino": ("openvino", "OpenVINONetwork"),
@@ -32,11 +32,11 @@ class InferenceNetwork(Protocol):
     """A network ready to run. One object may be called from several threads."""
 
     engine: str  # description, for instance "openvino 2026.1 CPU bf16"
-    device: str  # name in torch, such as "cpu"
-    digest: str  # of the weights and everything that determines the network
+    device: str  # torch device name, such as "cpu"
+    digest: str  # hash of the weights and everything else that defines the network
 
     def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
-        """Run on arrays with a common first axis, or on tensors; the results are on the device of the first one."""
+        """Run on a batch of arrays or tensors. Results are on the first input's device."""
         ...
 
 
@@ -45,7 +45,7 @@ class ModuleSource:
     """A network defined by a torch module."""
 
     name: str  # for messages
-    digest: str  # of the weights and all settings
+    digest: str  # hash of the weights and all settings
     module: str  # the defining Python module, for instance "motionveil.models.vit"
     build: Callable[[Shapes], Any]  # creates the torch module for items of these shapes
     # Returns the pairs of (normalisation, the only linear layer that reads it) that quantisation may balance.
@@ -142,7 +142,7 @@ def cache_folder() -> Path:
     return Path(os.environ.get("MOTIONVEIL_CACHE") or Path(platformdirs.user_cache_dir("motionveil")) / "networks")
 
 
-# Files of weights: nothing in them is executed
+# Weight files: loaded without executing any code
 
 
 def require_torch() -> Any:
@@ -162,6 +162,11 @@ def read_checkpoint(path: str | Path) -> dict[str, Any]:
     Raises:
         WeightsError: If the file is missing, damaged, or not a checkpoint.
         DependencyError: If torch is not installed.
+
+    Example:
+        ```
+        state_dict = read_checkpoint("dino_deitsmall8_pretrain.pth")
+        ```
     """
     torch, found = require_torch(), _read(Path(path))
     for name in ("state_dict", "model", "teacher", "model_state_dict", "model_state"):

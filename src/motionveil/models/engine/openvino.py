@@ -26,12 +26,12 @@ from ..._core.errors import OptionError, WeightsError
 from ..._core.types import Float32Array
 from . import Examples, FileSource, ModuleSource, cache_folder, require_torch
 
-Inputs = tuple[tuple[tuple[int, ...], str], ...]  # of each input: shape without the first axis (or none), and type
+Inputs = tuple[tuple[tuple[int, ...], str], ...]  # per input: shape without the batch axis (or none), and dtype
 
 _log = logging.getLogger(__name__)
 _lock = threading.Lock()  # tracing changes process-wide warning filters, so networks are converted one at a time
 _MAX_SHAPES = 4  # number of input shapes for which a network stays compiled
-_MAX_KERNELS = 600  # that a dynamic network keeps: those of about a dozen input shapes, which take 4 MB each
+_MAX_KERNELS = 600  # kernel cache size for dynamic networks: about a dozen input shapes at 4 MB each
 _COMPILED, _DIGEST = "model.blob", "sha256"  # files of a cache entry
 _MAX_BYTES = 2_000_000_000  # size of the cache
 
@@ -93,7 +93,7 @@ class OpenVINONetwork:
             compiled = self._compile(tuple(zip(shapes, (str(array.dtype) for array in arrays), strict=True)))
         outputs: list[list[Float32Array]] = [[] for _ in compiled.outputs]
         for index in range(len(arrays[0])):
-            # Results stay in the memory of their request: at full resolution, copies would take tens of megabytes.
+            # Return views of the request's buffers: full-resolution copies would take tens of megabytes.
             request = compiled.create_infer_request()
             request.infer([array[index : index + 1] for array in arrays], share_inputs=True, share_outputs=True)
             for number, found in enumerate(outputs):
@@ -124,7 +124,7 @@ class OpenVINONetwork:
         return compiled
 
     def _model(self, inputs: Inputs) -> Any:
-        """The network for one item of these inputs, not compiled."""
+        """The uncompiled model for these inputs, with batch size 1."""
         if isinstance(self._source, ModuleSource):
             model = _converted(self._source, inputs, self._examples)
         else:
