@@ -1,4 +1,4 @@
-"""Types of numpy arrays."""
+"""NumPy array type aliases."""
 
 import numpy as np
 import numpy.typing as npt

@@ -1,8 +1,8 @@
-"""Metrics of recognition, compared with a predictor that knows only the class frequencies.
+"""Classification metrics, with a class-prior baseline.
 
-Throughout, logits are (N, C) float; targets are (N,) int, class indices, or for tasks with several labels (N, C), 0 and
-1. Intervals are percentiles of the bootstrap over test clips (Efron and Tibshirani, 1993, ch. 13), always of the same
-samples: 95 % of the values for other clips. If all clips agree, the interval has no width, however few they are.
+Throughout, logits are (N, C) float; targets are (N,) int class indices, or (N, C) multi-hot for multi-label tasks.
+Intervals are 95% percentile bootstrap intervals over test clips (Efron and Tibshirani, 1993, ch. 13), using fixed
+resamples. If all clips agree, the interval has zero width, however few there are.
 """
 
 from collections.abc import Mapping
@@ -23,11 +23,11 @@ Integers = npt.NDArray[np.integer[Any]]
 Values = npt.NDArray[np.floating[Any]] | npt.NDArray[np.bool_]
 Interval = tuple[float, float]
 RESAMPLES = 1000
-LARGEST_CONFUSION = 60  # classes up to which the confusion matrix is stored
+LARGEST_CONFUSION = 60  # maximum class count for storing a confusion matrix
 
 
 def top_k_correct(logits: Floats, targets: Integers, k: int = 1) -> npt.NDArray[np.bool_]:
-    """Whether the target is among the k classes with the highest logits, (N,). Ties are won by the first class."""
+    """Whether the target is among the k classes with the highest logits, (N,). Ties go to the first class."""
     ranked = np.argsort(-logits, axis=1, kind="stable")[:, :k]
     return np.asarray((ranked == targets[:, None]).any(1))
 
@@ -67,15 +67,13 @@ def f_lambda(action: float, privacy: float, weight: float = 0.5) -> float:
 
 
 def prior_top_k(train_targets: Integers, targets: Integers, num_classes: int, k: int = 1) -> float:
-    """Accuracy of always predicting the k most frequent training classes; ties are won by the first."""
+    """Accuracy of always predicting the k most frequent training classes; ties go to the first."""
     counts = np.bincount(train_targets, minlength=num_classes)
     return float(np.isin(targets, np.argsort(-counts, kind="stable")[:k]).mean())
 
 
 def prior_loss(train_targets: Integers, targets: Integers, num_classes: int) -> float:
-    """Mean cross entropy of predicting the training frequencies, with one more count per class, so that classes that do
-    not occur in training are unlikely but not impossible.
-    """
+    """Mean cross entropy of predicting the training class frequencies, with add-one smoothing for unseen classes."""
     counts = np.bincount(train_targets, minlength=num_classes) + 1
     return float(-np.log(counts[targets] / counts.sum()).mean())
 
@@ -87,10 +85,10 @@ def percentiles(values: npt.NDArray[np.float64]) -> Interval:
 
 
 def mean_interval(values: Values) -> Interval:
-    """The interval of the mean of a value per clip, (N,), such as correctness or loss.
+    """Confidence interval for the mean of a per-clip value, (N,), such as correctness or loss.
 
-    For two obfuscators, pass the differences on the same clips: what makes a clip easy or hard for both cancels out.
-    They differ if the interval excludes zero.
+    To compare two obfuscators, pass paired differences, so that clip difficulty cancels out. They differ significantly
+    if the interval excludes zero.
     """
     # Clips with the same value are drawn together: correct and incorrect take two counts per sample instead of N.
     found, counts = np.unique(np.asarray(values, np.float64), return_counts=True)
@@ -154,7 +152,7 @@ def _cmap(logits: Floats, targets: Integers, task: Task) -> Measure:
     occurs = ~np.isnan(values)
     if not occurs.any():
         raise InputError(f"no test clip has any class of the task {task.name}; check the annotations, or the split")
-    # How often each clip is drawn, if as many are drawn with replacement.
+    # Bootstrap counts: how often each clip appears in each resample.
     count = len(targets)
     counts = np.random.default_rng(0).multinomial(count, np.full(count, 1 / count), size=RESAMPLES)
     drawn = average_precisions(logits, targets, counts)
@@ -168,6 +166,6 @@ def _cmap(logits: Floats, targets: Integers, task: Task) -> Measure:
     }
     if not occurs.all():
         detail["absent"] = [name for name, has in zip(task.classes, occurs, strict=True) if not has]
-    # a sample without clips of a class provides no value for it
+    # a resample that lacks a class gives no value for it
     means = np.nanmean(drawn[~np.isnan(drawn).all(1)], axis=1)
     return Measure("cmap", float(values[occurs].mean()), float(priors[occurs].mean()), percentiles(means), detail)

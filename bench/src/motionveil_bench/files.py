@@ -1,4 +1,4 @@
-"""Files that appear complete or not at all, files from strangers, and digests."""
+"""Atomic writes, reading of untrusted files, and digests."""
 
 import hashlib
 import os
@@ -12,15 +12,15 @@ from motionveil import InputError, OutputError
 
 
 def hidden_name(path: Path) -> Path:
-    """An unused hidden name beside a path, to write to until a file is complete."""
+    """An unused, hidden temporary name next to a path."""
     return path.with_name(f".{path.name}.part-{secrets.token_hex(4)}")
 
 
 @contextmanager
 def replacing(path: Path) -> Iterator[Path]:
-    """A hidden name for a file or folder that takes the place of `path` at the end of the block.
+    """Yield a temporary path for a file or folder that replaces `path` when the block exits.
 
-    After an error, nothing is left of it or of the folders that were created for it, and `path` is as it was.
+    On error, it is removed along with any folders created for it, and `path` is left untouched.
     """
     created = [folder for folder in path.parents if not folder.exists()]
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -55,7 +55,7 @@ def remove_empty(folder: Path) -> None:
 
 
 def write_file(path: Path, data: bytes, *, private: bool = False) -> None:
-    """Write a file and the folders above it. private: only its owner may read it. Raises OutputError if it cannot."""
+    """Write a file, creating parent folders. private: owner-only access. Raises OutputError on failure."""
     try:
         with replacing(path) as temporary:
             temporary.touch(0o600 if private else 0o666)
@@ -65,7 +65,7 @@ def write_file(path: Path, data: bytes, *, private: bool = False) -> None:
 
 
 def check_folder(folder: Path) -> None:
-    """Raise OutputError for a folder that cannot be created or written to, before any work is done for it."""
+    """Fail early with OutputError if a folder cannot be created or written to."""
     above = next(place for place in (folder.absolute(), *folder.absolute().parents) if place.exists())
     if not above.is_dir():
         raise OutputError(f"{above} is a file; choose a folder")
@@ -74,7 +74,7 @@ def check_folder(folder: Path) -> None:
 
 
 def read_text(path: Path, *, most: int) -> str:
-    """The text of a UTF-8 file that is not trusted. Raises InputError if it is none, or larger than `most` bytes."""
+    """Read an untrusted UTF-8 file. Raises InputError if it is invalid or larger than `most` bytes."""
     if not path.is_file():
         raise InputError(f"{path} {'is not a file' if path.exists() else 'does not exist'}; give a file")
     if path.stat().st_size > most:
@@ -94,5 +94,5 @@ def sha256_of(path: Path) -> str | None:
 
 
 def cannot_write(path: Path, error: OSError) -> OutputError:
-    """The error for a path that the operating system refuses."""
+    """The error to raise for an unwritable path."""
     return OutputError(f"{path} cannot be written ({error.strerror}); choose another path or free some space")

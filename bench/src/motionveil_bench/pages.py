@@ -1,4 +1,4 @@
-"""Pages made from the templates in `assets`. HTML pages load nothing: their pictures are part of them."""
+"""Renders pages from the templates in `assets`. HTML pages are self-contained, with inline images."""
 
 from base64 import b64encode
 from typing import Any
@@ -9,7 +9,7 @@ from .settings import ASSETS
 
 
 def render_page(template: str, **shown: Any) -> str:
-    """The text that a template makes of these values; HTML pages escape every text in them."""
+    """Render a template with these values. HTML templates are autoescaped."""
     environment = Environment(
         loader=FileSystemLoader(ASSETS), autoescape=template.endswith(".html.j2"), undefined=StrictUndefined,
         trim_blocks=True, keep_trailing_newline=True,
@@ -18,5 +18,5 @@ def render_page(template: str, **shown: Any) -> str:
 
 
 def embedded(kind: str, data: bytes) -> str:
-    """The address of an image within the page. kind: its MIME type, without `image/`."""
+    """Return a data URL for an image. kind: its MIME type, without `image/`."""
     return f"data:image/{kind};base64,{b64encode(data).decode()}"

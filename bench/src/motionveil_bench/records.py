@@ -17,10 +17,10 @@ from motionveil import InputError, OptionError
 from .files import read_text
 
 ACTION = "action"  # the task that should still be recognised; all others of a dataset should be hidden
-REHEARSAL = "rehearsal"  # in the configuration of rows that a rehearsal has written
+REHEARSAL = "rehearsal"  # marks the configuration of rehearsal rows
 LEVELS = ("frame", "clip")
 PROTOCOLS = ("frozen", "retrained", "two_fold")
-Label = str | tuple[str, ...]  # a class; for tasks with several labels, those that apply, possibly none
+Label = str | tuple[str, ...]  # one class, or zero or more for multi-label tasks
 Name = Annotated[str, Meta(max_length=999)]
 Number = Annotated[int, Meta(ge=0, lt=10**12)]
 
@@ -60,7 +60,7 @@ class Record:
     stop: int | None = None  # last frame, exclusive; None for the end
 
     def classes(self, task: str) -> tuple[str, ...]:
-        """The classes of a task that it shows: one, or with several labels any number."""
+        """The clip's classes for a task: one, or any number if multi-label."""
         label = self.labels[task]
         return (label,) if isinstance(label, str) else label
 
@@ -99,7 +99,7 @@ class Row:
     prior: float  # the same metric for a predictor that knows only the class frequencies
     seed: Number
     fold: Number
-    num_clips: Number  # of the test
+    num_clips: Number  # test set size
     configuration: Mapping[str, Any]
     interval: tuple[float, float] | None = None  # 95 %, by bootstrap over the test clips
     detail: Mapping[str, Any] = field(default_factory=dict)  # further results, for instance the confusion matrix
@@ -112,7 +112,7 @@ class Row:
 
 
 def hash_of(value: Any) -> str:
-    """12 hexadecimal digits, the same for equal JSON values regardless of the order of keys."""
+    """A 12-digit hex hash of a JSON value, independent of key order."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
 
 
@@ -129,7 +129,7 @@ def append_rows(path: Path, rows: Iterable[Row]) -> None:
 
 
 def read_rows(path: Path) -> list[Row]:
-    """Read the rows of a file. The file is not trusted. Raises InputError, with the line, if one is damaged."""
+    """Read rows from an untrusted file. Raises InputError, with the line number, for a malformed row."""
     if not path.is_file():
         raise InputError(f"there are no results {path}; make them with: motionveil bench run EXPERIMENT.toml")
     rows = []
@@ -146,20 +146,20 @@ def read_rows(path: Path) -> list[Row]:
 
 
 def lock_of(path: Path, *, wait: bool = True) -> FileLock:
-    """A lock that excludes other processes from a file or folder, which need not exist. Unless `wait` is set, entering
-    it raises Timeout if another process holds it.
+    """An inter-process lock on a file or folder, which need not exist. Unless `wait` is set, entering it raises Timeout
+    if another process holds it.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     return FileLock(path.with_name(f".{path.name}.lock"), timeout=-1 if wait else 0)
 
 
 def merged(rows: Sequence[Row]) -> list[Row]:
-    """Rows without those that a later one repeats: same metric, configuration, seed and fold."""
+    """Deduplicate rows by metric, configuration, seed and fold, keeping the last."""
     return list({identity(row): row for row in rows}.values())
 
 
 def identity(row: Row) -> tuple[Any, ...]:
-    """The identity of a row, shared with repetitions in other runs."""
+    """The key that identifies duplicate rows across runs."""
     names = (row.dataset, row.task, row.network, row.level, row.obfuscator, row.protocol, row.metric)
     return (*names, row.seed, row.fold, row.configuration_hash)
 

@@ -1,4 +1,4 @@
-"""Settings whose values are checked against the types of their fields, whether they come from files or from callers."""
+"""Settings that are type-checked at runtime, whether they come from files or from callers."""
 
 from collections.abc import Mapping
 from dataclasses import MISSING, fields
@@ -18,7 +18,7 @@ Share = Annotated[float, msgspec.Meta(ge=0, le=1)]
 Positive = Annotated[float, msgspec.Meta(gt=0)]
 NotNegative = Annotated[float, msgspec.Meta(ge=0)]
 
-_WORDS = {  # phrases of msgspec and their plain equivalents
+_WORDS = {  # msgspec error phrases → plain wording
     " | null": "", "`int`": "a whole number", "`float`": "a number", "`str`": "a text", "`bool`": "true or false",
     "`array`": "a list", "`object`": "a table", ">= ": "of at least ", "<= ": "of at most ", "> ": "above ",
     "< ": "below ",
@@ -27,7 +27,7 @@ Made = TypeVar("Made", bound="TypedSettings")
 
 
 class TypedSettings:
-    """Base of frozen dataclasses of settings. Raises OptionError, with the field, for values of another type."""
+    """Base class for frozen settings dataclasses. Raises OptionError, naming the field, on a type mismatch."""
 
     __dataclass_fields__: ClassVar[dict[str, Any]]
 
@@ -43,9 +43,7 @@ def kinds_of(settings: type) -> dict[str, Any]:
 
 
 def checked(value: Any, kind: Any, name: str) -> Any:
-    """The value, converted to its type: lists from files become tuples. Raises OptionError, with this name, if it is
-    another one.
-    """
+    """Coerce a value to its type; lists become tuples. Raises OptionError, with this name, on a mismatch."""
     key, of, where = name.partition(" of ")
     if isinstance(value, Mapping) and get_origin(kind) is Mapping:
         return {each: checked(item, get_args(kind)[1], f"{key}.{each}{of}{where}") for each, item in value.items()}
@@ -66,9 +64,9 @@ def checked(value: Any, kind: Any, name: str) -> Any:
 
 
 def read_settings(settings: type[Made], table: Any, where: str) -> Made:
-    """Create settings from a table of a file. where: the name of the table in error messages.
+    """Create settings from a TOML table. where: the name of the table in error messages.
 
-    Raises OptionError if it is no table, or for settings that are unknown, missing or invalid.
+    Raises OptionError if it is not a table, or for settings that are unknown, missing or invalid.
     """
     kinds = kinds_of(settings)
     check_names_of(table, kinds, where)
@@ -83,7 +81,7 @@ def read_settings(settings: type[Made], table: Any, where: str) -> Made:
 
 
 def check_names_of(table: Any, known: Mapping[str, Any], where: str) -> None:
-    """Raise OptionError if this is no table, or contains an unknown setting."""
+    """Raise OptionError if this is not a table, or contains an unknown setting."""
     if not isinstance(table, Mapping):
         raise OptionError(
             f"{where} must be a table, not {table!r}; write {where.partition(' of ')[0]} above its settings"

@@ -1,4 +1,4 @@
-"""The history of the training of a learned obfuscator by round, stored on disk."""
+"""The per-round training history of a learned obfuscator, stored on disk."""
 
 import json
 from dataclasses import dataclass
@@ -13,15 +13,15 @@ from ..settings import Share
 from ..training.history import HISTORY
 from .settings import Stopped
 
-# Files of a finished training, beside its history.
+# Files of a finished run, stored next to its history.
 OBFUSCATOR = "obfuscator.safetensors"
 UTILITY = "utility.safetensors"
 
 
 @dataclass(frozen=True)
 class PhaseEnd:
-    """How a phase ended: its steps, the reason, and the means over its steps of the loss, of the term beside the
-    utility loss, and of the training accuracy (of the weakest budget network, of f_T, or of retrieval).
+    """Summary of a phase: step count, stop reason, and the mean loss, non-utility loss term and training accuracy (of
+    the weakest budget network, f_T, or retrieval).
     """
 
     name: str
@@ -34,7 +34,7 @@ class PhaseEnd:
 
 @dataclass(frozen=True)
 class Validation:
-    """Loss and accuracy on the validation clips, of f_T and of each f_b, on the output of f_d."""
+    """Validation loss and accuracy of f_T and each f_b on the output of f_d."""
 
     utility_loss: float
     utility_accuracy: Share
@@ -55,9 +55,8 @@ class Round:
 
 @dataclass(frozen=True)
 class LearningProgress:
-    """The state of a training: current round and phase, steps of the phase done and maximum, seconds to the end of the
-    last round at the current pace (infinite if unknown), and accuracies on the validation clips after the last round,
-    of f_T and of the strongest f_b (None before the first).
+    """Training progress: current round and phase, completed and maximum steps in the phase, ETA in seconds (infinite if
+    unknown), and the latest validation accuracies of f_T and the strongest f_b (None before the first round).
     """
 
     round: int
@@ -72,8 +71,8 @@ class LearningProgress:
 
 @dataclass(frozen=True)
 class Learned:
-    """A finished training: its folder, its name in the experiment, its seed, its settings (as in `Learning.as_record`),
-    its rounds, and all else that its history says but these.
+    """A finished training run: folder, name in the experiment, seed, settings (see `Learning.as_record`), rounds, and
+    the remaining fields of its history.
     """
 
     folder: Path
@@ -90,7 +89,7 @@ class Learned:
 
 
 def read_learned(folder: Path) -> Learned:
-    """Load a finished training. Raises WeightsError if it is damaged or missing."""
+    """Load a finished run. Raises WeightsError if it is damaged or missing."""
     path = folder / HISTORY
     try:
         record = msgspec.convert(json.loads(path.read_text("utf-8")), dict[str, Any])

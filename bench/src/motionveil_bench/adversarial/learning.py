@@ -1,4 +1,4 @@
-"""The training loop of learned obfuscators: f_d, f_T and f_b with and against each other (Wu et al., TPAMI 2020)."""
+"""The adversarial training loop for f_d, f_T and f_b (Wu et al., TPAMI 2020)."""
 
 import json
 import math
@@ -44,11 +44,11 @@ def learn(
     Interrupted training resumes after the last saved phase and ends with the same weights (bit-identical on a CPU).
     Finished training is not repeated. For size, fit and about, see `learned.save_learned`.
 
-    Raises OptionError if the folder contains another training, or a loss is not a number; WeightsError for damaged
+    Raises OptionError if the folder contains a different run, or a loss is not a number; WeightsError for damaged
     files.
     """
     given = {"settings": settings.as_record(), "name": name, "seed": seed, "about": about, "size": size, "fit": fit}
-    setup = json.loads(json.dumps(given))  # as it will be read again
+    setup = json.loads(json.dumps(given))  # normalise with a JSON round trip
     if is_finished(folder):
         compare(folder, setup, read_learned(folder).setup)
     else:
@@ -76,15 +76,15 @@ def seconds_to_learn(parts: Parts, data: Data, settings: Learning) -> float:
 
 
 class _Run:
-    """A running training."""
+    """A training run in progress."""
 
     def __init__(self, parts: Parts, data: Data, settings: Learning, seed: int) -> None:
         self.parts, self.data, self.settings, self.seed = parts, data, settings, seed
         self.rounds: list[Round] = []
-        self.ends: list[PhaseEnd] = []  # of the phases of the current round
+        self.ends: list[PhaseEnd] = []  # for the current round
 
     def to_the_end(self, folder: Path, setup: dict[str, Any], tell: Callable[[LearningProgress], None]) -> None:
-        """Train, starting where an earlier call was interrupted, and write the results."""
+        """Train to completion, resuming if interrupted, and write the results."""
         settings, saving = self.settings, Saving()
         self._restore(folder, setup)
         start, first = time.monotonic(), len(self.rounds)
@@ -125,7 +125,7 @@ class _Run:
         if number == 0:
             identity = Phase("identity", frozenset({"degradation"}), settings.degradation_steps, term="identity")
             utility = Phase("utility pretraining", frozenset({"utility"}), settings.utility_steps, utility=True)
-            # A difference of frames cannot become a frame, nor can a network without parameters.
+            # Neither a frame difference nor a parameter-free network can learn the identity.
             able = bool(list(degradation.parameters())) and not degradation.needs_previous
             phases = [identity, utility] if able else [utility]
         if settings.privacy_term and number == 0:
@@ -151,7 +151,7 @@ class _Run:
         return PhaseEnd(phase.name, len(found), stopped or "steps", loss, privacy, accuracy)
 
     def step(self, phase: Phase) -> tuple[float, float, float]:
-        """Make one optimiser step. Returns the loss, the part beside the utility loss, and the accuracy."""
+        """Take one optimiser step. Returns the loss, its non-utility term, and the accuracy."""
         count = self.settings.accumulate
         found = []
         with self.parts.training(phase.learns):

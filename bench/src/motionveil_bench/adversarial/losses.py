@@ -1,7 +1,7 @@
-"""Losses: the objectives of hiding, the losses of the phases, and the choice of transforms of inverse super-resolution.
+"""Privacy objectives, per-phase losses, and transform selection for inverse super-resolution.
 
-Throughout, logits are (N, C) float; targets are (N,) int, or (N, C) 0 and 1 for several labels. Equations are those of
-Wu et al., TPAMI 2020 (arXiv 1906.05675), unless a docstring names another paper.
+Throughout, logits are (N, C) float; targets are (N,) int, or (N, C) multi-hot for multi-label tasks. Equations are
+those of Wu et al., TPAMI 2020 (arXiv 1906.05675), unless a docstring names another paper.
 """
 
 import math
@@ -32,7 +32,7 @@ class _Reversal(torch.autograd.Function):
 
 
 def reverse_gradient(inputs: Tensor, weight: float) -> Tensor:
-    """Return the inputs, with a gradient that is reversed and weighted (Ganin and Lempitsky, ICML 2015)."""
+    """Gradient reversal: the identity, with a negated and scaled gradient (Ganin and Lempitsky, ICML 2015)."""
     return _Reversal.apply(inputs, weight)
 
 
@@ -42,7 +42,7 @@ def loss_of_guessing(num_classes: int, *, multilabel: bool = False) -> float:
 
 
 def negative_entropy(logits: Tensor, *, multilabel: bool = False) -> Tensor:
-    """Return the negative entropy of each prediction, (N,), in nats; for several labels, the mean over the labels.
+    """Return the negative entropy of each prediction, (N,), in nats; averaged over labels if multi-label.
 
     The minimum, -log C (-log 2), is reached for uniform predictions.
     """
@@ -101,7 +101,7 @@ class Data(NamedTuple):
 
 
 def losses_of(phase: Phase, parts: Parts, data: Data, settings: Learning) -> tuple[Tensor, float, float]:
-    """Return the loss of a phase on the next batches, its part beside the utility loss, and the accuracy."""
+    """Return the loss of a phase on the next batches, its non-utility term, and the accuracy."""
     total = torch.zeros((), device=parts.device)
     privacy, accuracy = 0.0, 0.0
     shown: Tensor | None = None
@@ -146,7 +146,7 @@ def _attack(phase: Phase, parts: Parts, data: Data, settings: Learning) -> tuple
         accuracies = [retrieval_accuracy(*pair) for pair in pairs]
     if phase.term in ("attack", "reversal"):
         return torch.stack(losses).mean(), min(accuracies)
-    strongest = min(losses, key=lambda loss: float(loss.detach()))  # the first of several (K-beam, Algorithm 1)
+    strongest = min(losses, key=lambda loss: float(loss.detach()))  # ties go to the first (K-beam, Algorithm 1)
     if phase.term == "strongest" and settings.up_to_chance:
         strongest = strongest.clamp(max=loss_of_guessing(parts.num_classes, multilabel=batch.targets.ndim > 1))
     return -strongest, min(accuracies)

@@ -1,4 +1,4 @@
-"""The networks of one training, f_d, f_T and the f_b, with their optimisers, and batches of clips."""
+"""The networks of a training run (f_d, f_T and the f_b), their optimisers, and batching."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Batch(NamedTuple):
 
 
 class Draws:
-    """An endless sequence of training batches, which depend on the seed and `num_drawn`, their number so far, alone."""
+    """An endless stream of training batches, determined by the seed and the `num_drawn` counter."""
 
     def __init__(self, clips: TrainingClips, batch_size: int, seed: int, device: torch.device) -> None:
         self.num_drawn = 0
@@ -45,7 +45,7 @@ class Draws:
         return [batch for step in plan(len(self._clips), self._batch_size, 1, 1, self._seed, epoch) for batch in step]
 
     def __call__(self) -> Batch:
-        epoch, number = divmod(self.num_drawn, len(self._order))  # all epochs have as many batches
+        epoch, number = divmod(self.num_drawn, len(self._order))  # all epochs are the same length
         if epoch != self._epoch:
             self._epoch, self._order = epoch, self._plan(epoch)
         self._clips.set_epoch(epoch)
@@ -61,10 +61,10 @@ def evaluation_batches(clips: TestClips, batch_size: int, device: torch.device) 
 
 
 class Recogniser(nn.Module):
-    """A network behind f_d: images (N, 3, T, H, W) in [0, 1] to logits (N, C).
+    """A network downstream of f_d: images (N, 3, T, H, W) in [0, 1] to logits (N, C).
 
-    It crops `size` pixels, at random in training, from the centre otherwise, since f_d processes whole frames, and
-    normalises them. For frame networks, logits are averaged over the T frames.
+    Since f_d outputs whole frames, this crops them to `size` pixels (random crop in training, centre crop otherwise)
+    and normalises them. Frame networks average their logits over the T frames.
     """
 
     mean: Tensor
@@ -89,7 +89,7 @@ class Recogniser(nn.Module):
         return self.network(clips.transpose(1, 2).flatten(0, 1)).unflatten(0, (len(frames), -1)).mean(1)
 
     def halves(self, frames: Tensor) -> tuple[Tensor, Tensor]:
-        """Return embeddings of both halves of the frames, in training each with its own crop and mirroring."""
+        """Embed both halves of each clip. In training, each gets its own crop, and the second may be flipped."""
         half = max(1, frames.shape[2] // 2)
         later = frames[:, :, -half:]
         if self.training and torch.rand(()) < 0.5:
@@ -98,7 +98,7 @@ class Recogniser(nn.Module):
 
 
 class Parts:
-    """The networks that are trained with and against each other.
+    """The networks in adversarial training.
 
     Args:
         num_classes: Number of classes of the attribute; 0 if f_b is contrastive.
@@ -172,7 +172,7 @@ class Parts:
             optimiser.zero_grad()
 
     def state(self) -> dict[str, Any]:
-        """Return the complete state, for a file."""
+        """Return the full state for a checkpoint."""
         return {
             "generation": self._generation,
             "degradation": self.degradation.state_dict(),

@@ -18,7 +18,7 @@ from ..settings import MOST, Count, CountOrNone, NotNegative, Share, TypedSettin
 # f_d, which hides; f_T, which recognises actions; f_b, the attackers that it is trained against.
 Part = Literal["degradation", "utility", "budget"]
 
-# The term beside the utility loss. identity: f_d reproduces its input. attack: each f_b recognises as well as it can.
+# The non-utility loss term. identity: f_d reproduces its input. attack: each f_b recognises as well as it can.
 # reversal: the same, and f_d prevents it. strongest: minus the loss of the strongest f_b. entropy, uniform: the
 # confidence of the most confident f_b. contrastive: minus the loss of distinguishing clips.
 Term = Literal["", "identity", "attack", "reversal", "strongest", "entropy", "uniform", "contrastive"]
@@ -28,21 +28,21 @@ Stopped = Literal["", "steps", "accuracy", "plateau"]
 
 @dataclass(frozen=True)
 class Gate:
-    """When a phase ends before its maximum number of steps."""
+    """The early-stopping rule of a phase."""
 
     accuracy: float
     # training: the mean over the last `window` steps, of the worst network if several are trained; validation:
     # evaluated every `window` steps.
     on: Literal["training", "validation"] = "training"
     window: int = 5
-    patience: int = 0  # steps on the validation clips without improvement after which it ends as well; 0 for never
+    patience: int = 0  # stop after this many steps without validation improvement; 0 to disable
 
     def is_due(self, step: int) -> bool:
         """Whether an accuracy is needed after this step, counted from 1."""
         return self.on == "training" or step % self.window == 0
 
     def reason_to_stop(self, accuracies: Sequence[float]) -> Stopped:
-        """Return why a phase with these accuracies so far ends; empty to continue."""
+        """Return the reason to stop, given the accuracies so far; empty to continue."""
         if self.on == "training":
             recent = accuracies[-self.window :]
             full = len(recent) == self.window
@@ -67,11 +67,11 @@ class Phase:
 
 @dataclass(frozen=True)
 class Method:
-    """One row of the table."""
+    """An entry in `METHODS`."""
 
     degradation: str  # the default f_d
     terms: tuple[Term, ...]  # possible privacy terms, the default first; empty for methods without any
-    # Those of a round, with the parts that they train. suppress: f_d hides. attack: f_b catch up, until each is nearly
+    # The phases of a round and the parts they train. suppress: f_d hides. attack: f_b catch up, until each is nearly
     # perfect on the training clips, so that f_d never competes with weak ones. use: the actions are recovered, until
     # the validation accuracy is sufficient or no longer improves.
     phases: Mapping[str, tuple[Part, ...]]
@@ -111,8 +111,7 @@ METHODS: dict[str, Method] = {
 
 @dataclass(frozen=True)
 class Learning(TypedSettings):
-    """Settings of the training of one learned obfuscator. Defaults are those of the code of Wu et al., where it has
-    them.
+    """Training settings for one learned obfuscator. Defaults follow the code of Wu et al. where possible.
 
     Attributes:
         method: A name in `METHODS`.
@@ -125,8 +124,8 @@ class Learning(TypedSettings):
         attribute_dataset: The dataset of its labels, if not that of the actions.
         term: The privacy term, see `Term`. Default: the method's.
         gamma: Weight of that term.
-        up_to_chance: Raise the loss of the strongest f_b only up to that of guessing: an f_b that is wrong on purpose
-            reveals as much, and f_d would map all images to one.
+        up_to_chance: Cap the strongest f_b's loss at chance level. A consistently wrong f_b leaks just as much, and f_d
+            would collapse to a single image.
         rounds: Number of rounds of phases.
         restart_every: Number of rounds after which all f_b are reinitialised; 0 for never.
         degradation_steps: Pretraining of f_d to the identity.
@@ -137,12 +136,12 @@ class Learning(TypedSettings):
         use_accuracy: Validation accuracy that ends a use phase.
         use_patience: Steps without improvement that end a use phase.
         gate_window: Steps between validations, and window of a training accuracy.
-        final_steps: Further steps of f_T after f_d is finished.
+        final_steps: Extra f_T steps after f_d has finished training.
         num_frames: Frames per clip for f_T; 0 for the network's own number.
         budget_frames: Frames per clip for f_b, over which logits are averaged.
         batch_size: Clips per batch.
         accumulate: Batches per step.
-        degradation_learning_rate: Learning rate of Adam for f_d; the others accordingly.
+        degradation_learning_rate: Adam learning rate for f_d; the other networks have matching fields.
 
     Raises:
         OptionError: For invalid values.
@@ -243,12 +242,12 @@ class Learning(TypedSettings):
         """Return all settings, for JSON and for a hash."""
         record: dict[str, Any] = msgspec.to_builtins(self)
         if not self.up_to_chance:
-            del record["up_to_chance"]  # unknown to older trainings
+            del record["up_to_chance"]  # absent from older runs
         return record
 
 
 def read_learning(name: str, table: Any, where: str) -> Learning:
-    """Return settings from a table of a file. `method` defaults to the name. Raises OptionError."""
+    """Return settings from a TOML table. `method` defaults to the name. Raises OptionError."""
     given = {"method": name, **table} if isinstance(table, Mapping) else table
     if isinstance(given, Mapping) and given["method"] in [*METHODS]:
         given = {"num_budgets": METHODS[given["method"]].num_budgets, **given}

@@ -8,7 +8,7 @@ from motionveil import DependencyError
 from motionveil.commands import LazyGroup
 
 _DATA, _RUN = f"{__package__}.data", f"{__package__}.run"
-_COMMANDS = {  # subcommand → where it is, one line of help
+_COMMANDS = {  # subcommand → location, short help
     "data": (f"{_DATA}:command", "Check or browse a dataset."),
     "saliency": (f"{_DATA}:saliency_command", "Write saliency maps of a whole dataset."),
     "export": (f"{_DATA}:export_command", "Write flow, saliency, noise and masks of a whole dataset."),

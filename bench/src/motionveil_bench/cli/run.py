@@ -102,7 +102,7 @@ def run_command(experiment: Path, **options: Any) -> int:
 
 @contextmanager
 def step_bar(*, quiet: bool) -> Iterator[Callable[[Step], None]]:
-    """A progress bar on a terminal; elsewhere one line per obfuscator and tenth of the work."""
+    """A progress bar on a terminal; otherwise a line every 10% for each obfuscator."""
     last: tuple[str, int | str] = ("", 0)
 
     def show(step: Step) -> None:

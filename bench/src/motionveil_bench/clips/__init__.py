@@ -1,1 +1,1 @@
-"""Clips as input of networks: decoded once, sampled and cropped."""
+"""Clips as network input: decoded once, then sampled and cropped."""

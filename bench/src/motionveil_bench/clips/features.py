@@ -1,4 +1,4 @@
-"""Clips as the trunk of a pretrained network describes them, for a linear probe."""
+"""Clip features from a pretrained backbone, for linear probing."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -32,7 +32,7 @@ class Trunk:
 
 @dataclass
 class ClipFeatures:
-    """Features of clips, computed once for all trainings and kept beside the decoded clips.
+    """Clip features, computed once for all runs and cached next to the decoded clips.
 
     For training, `[i]` gives those of one view, (D,), which depends on (seed, epoch, i) alone; for evaluation those of
     all views, (V, D). Augmentation is left out, as usual for linear probes.

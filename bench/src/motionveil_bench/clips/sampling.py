@@ -1,4 +1,4 @@
-"""Datasets with their frames: which frames of a clip networks see."""
+"""Frame sampling: which frames of a clip a network sees."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -66,8 +66,8 @@ class Sampling(TypedSettings):
 
 
 def sampled_for_training(length: int, network: Network, spread: bool, rng: np.random.Generator) -> Indices:
-    """Return indices of training frames, (num_frames,), of a clip of `length` frames: one from each of as many equal
-    parts (`spread`, Wang et al., Temporal Segment Networks, ECCV 2016), or a window f x r at a random position.
+    """Return training frame indices, (num_frames,), for a clip of `length` frames: one per equal segment (`spread`;
+    Wang et al., Temporal Segment Networks, ECCV 2016), or a random f x r window.
     """
     count, window = network.num_frames, network.num_frames * network.frame_stride
     if spread or length < window:
@@ -77,7 +77,7 @@ def sampled_for_training(length: int, network: Network, spread: bool, rng: np.ra
 
 
 def sampled_for_evaluation(length: int, network: Network, spread: bool, views: int) -> Indices:
-    """Return indices (views, num_frames) of test frames: the same parts, evenly shifted, or evenly spaced windows."""
+    """Return test frame indices (views, num_frames): the same segments, evenly shifted, or evenly spaced windows."""
     count, window = network.num_frames, network.num_frames * network.frame_stride
     if spread or length < window:
         shifts = (np.arange(views)[:, None] + 0.5) / views
@@ -102,7 +102,7 @@ class _Clips(Dataset[tuple[torch.Tensor, torch.Tensor]]):
         self.store.expect(self.records)
 
     def target(self, record: Record, *, mirrored: bool = False) -> torch.Tensor:
-        """Return the class index; with several labels, a 0 or 1 for each. mirrored: of the mirrored clip."""
+        """Return the class index, or a multi-hot vector if multi-label. mirrored: label the flipped clip."""
         names = record.classes(self.task.name)
         if mirrored:
             names = tuple(self.task.mirrored.get(name, name) for name in names)
@@ -162,7 +162,7 @@ class TrainingClips(_Clips):
 class TestClips(_Clips):
     """Test clips: all views of a clip at once, (views, C, …), from the centre of the frames."""
 
-    __test__ = False  # not a test of pytest
+    __test__ = False  # keep pytest from collecting this
 
     def __len__(self) -> int:
         return len(self.records)

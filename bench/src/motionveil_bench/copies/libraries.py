@@ -21,13 +21,13 @@ from motionveil import (
 from ..arrays import UInt8Array
 from ..records import hash_of, lock_of
 
-_VERSION = 1  # increase this if the same videos would yield different templates
+_VERSION = 1  # bump this if the same videos would yield different templates
 _log = logging.getLogger("motionveil.bench")
 _built_in = lru_cache(1)(built_in_library)  # called for every video
 
 
 def read_library(file: str | Path | None = None) -> TemplateLibrary:
-    """Return the built-in templates, replaced by those of a file where names are equal."""
+    """Return the built-in templates, overridden by name with those in a file."""
     return built_in_library().with_templates(TemplateLibrary.load(file) if file else ())
 
 
@@ -48,7 +48,7 @@ def spread(sources: Sequence[str], most: int = 24) -> tuple[str, ...]:
 
 
 def with_found(library: TemplateLibrary, extractor: FeatureExtractor, frames: Sequence[UInt8Array]) -> TemplateLibrary:
-    """Add templates for an extractor that lacks them, as far as the embedded encoder finds these parts in some frames.
+    """Add the templates an extractor lacks, for parts that the embedded encoder finds in the frames.
 
     frames: (H, W, 3) uint8 RGB, of any sizes.
     """
@@ -88,7 +88,7 @@ class Libraries:
         return not given.issuperset(self.own.names(hide))
 
     def found(self, extractor: FeatureExtractor, videos: Sequence[Path], contents: Sequence[str]) -> TemplateLibrary:
-        """Return the library with the templates that were found in some videos. They are searched once.
+        """Return the library plus templates found in the videos. The search is cached.
 
         contents: digests of the videos.
         """

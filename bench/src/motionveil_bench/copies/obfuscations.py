@@ -42,7 +42,7 @@ PERSON_REMOVED = "person_removed"
 SILHOUETTE = "silhouette"
 STAND_IN = "stand_in"
 TEMPLATE = "template_"  # `template_hair` hides hair only, as in Fig. 5 of Ilic et al.
-# `gait_secure`: the silhouettes that are found in copies made with `secure`, all that an attacker by gait sees.
+# `gait_secure`: silhouettes extracted from `secure` copies, which is all a gait attacker sees.
 GAIT = "gait_"
 FLOW_WEIGHTS = tuple(name for name, weights in WEIGHTS.items() if weights.network.startswith("raft"))  # for RAFT
 PUBLISHED_ON = ("ipn", "kth", "sbu")  # the datasets of Ilic et al.
@@ -63,7 +63,7 @@ class Silhouette(Filler):
 
 @dataclass(eq=False)
 class Throughout:
-    """Every place that a region covers at any time, in all frames. Reads the whole video before the first frame."""
+    """The union of a region over time, applied to every frame. Reads the whole video first."""
 
     region: Region
 
@@ -127,9 +127,9 @@ class Obfuscation:
         return replace(self, preset=preset)
 
     def for_dataset(self, dataset: str, statistics: str = "") -> Obfuscation:
-        """Return the same as Ilic et al. have it for one of their datasets.
+        """Return the variant that Ilic et al. use for this dataset.
 
-        IPN has other templates, KTH flow from frames that are four times larger, and noise the dataset's own colours.
+        IPN uses different templates, KTH computes flow on 4x upscaled frames, and noise uses the dataset's colours.
 
         statistics: Those of the dataset (Eq. 3), see `NoiseStatistics.as_text`; empty for those of Kinetics.
         """
@@ -160,7 +160,7 @@ class Obfuscation:
         return repr((preset.features, preset.flow, *(sorted(each.items()) for each in options)))
 
     def networks(self) -> RememberingNetworks:
-        """Return the networks, which are loaded on first use, and remember the results of one video."""
+        """Return the networks, which load lazily and cache their results for one video."""
         return RememberingNetworks(self.preset)
 
     def make(
@@ -235,7 +235,7 @@ OBFUSCATIONS: dict[str, Obfuscation] = {
     "person_blur": Obfuscation(_secure("blur_strong"), _PERSON),
     "person_pixelate": Obfuscation(_secure("pixelate_16"), _PERSON),
     # The empirical obfuscations that learned ones are compared with (Wu et al., TPAMI 2020; Dave et al., CVPR 2022):
-    # people or faces in black, faces blurred, and small copies of whole frames, of 112 pixels halved so often.
+    # people or faces in black, faces blurred, and whole frames downsampled by repeatedly halving 112 pixels.
     "person_black": Obfuscation(_secure("solid", colour="#000000"), _PERSON),
     "face_black": Obfuscation(_secure("solid", colour="#000000"), _FACE),
     "face_blur": Obfuscation(_secure("blur_strong"), _FACE),
@@ -247,7 +247,7 @@ OBFUSCATIONS: dict[str, Obfuscation] = {
     "motion_noise": Obfuscation(_secure("motion_noise"), _WHOLE),
     "iid_noise": Obfuscation(_secure("iid_noise"), _WHOLE),
     "static_noise": Obfuscation(_secure("static_noise"), _WHOLE),
-    # The presets (`secure` as it was with noise), and Fig. 8: the same with noise that is new in every frame.
+    # The presets (`secure` as it was with noise), and Fig. 8: the same with i.i.d. noise.
     "secure": Obfuscation(_SECURE.with_filler("motion_noise"), _PERSON),
     STAND_IN: Obfuscation(_SECURE, _PERSON),
     "stand_in_levelled": Obfuscation(_SECURE.with_options(level_gait=True), _PERSON),
@@ -282,7 +282,7 @@ def get_obfuscation(
 
     Args:
         substitutes: See `Obfuscation.with_substitutes`.
-        dataset: See `Obfuscation.for_dataset`, as for `statistics`.
+        dataset: See `Obfuscation.for_dataset`, also for `statistics`.
         library: Templates that `template_NAME` may refer to. Default: the built-in ones.
     """
     if name == ORIGINAL:
@@ -301,7 +301,7 @@ def get_obfuscation(
 
 
 def check_names(**tables: Collection[str]) -> None:
-    """Raise OptionError for own obfuscations, by table of an experiment file, whose names are invalid or taken."""
+    """Raise OptionError if a custom obfuscation in an experiment file has an invalid or duplicate name."""
     seen: set[str] = set()
     for table, names in tables.items():
         for name in names:

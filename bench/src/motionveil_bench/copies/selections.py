@@ -33,14 +33,14 @@ Options = Mapping[str, bool | int | float | str]
 
 @dataclass(frozen=True)
 class Selection(TypedSettings):
-    """A table `[selective.NAME]` of an experiment file. Settings that are missing are those of the preset."""
+    """A `[selective.NAME]` table in an experiment file. Missing settings default to the preset's."""
 
     preset: str = "secure"
     hide: tuple[str, ...] = ("person",)  # names of templates and groups
     masks: str = ""  # folder with masks of all sources, which are hidden as well, see `counterpart`
     whole_frame: bool = False
     inverse: bool = False
-    strength: Annotated[float, Meta(gt=0, le=1)] = 1.0  # factor on the opacity
+    strength: Annotated[float, Meta(gt=0, le=1)] = 1.0  # opacity multiplier
     opacity: tuple[float, float] | None = None  # saliency at which opacity starts to rise, and at which it is 1
     margin: float | None = None  # for this, `hold` and `combine`, see `Coverage`
     hold: float | None = None
@@ -82,7 +82,7 @@ def read_selective(
             check_hidden(given.hide, library or built_in_library())
     except MotionveilError as error:
         raise OptionError(f"{where}: {error}") from error
-    # A changed preset has another name.
+    # A modified preset gets a new name.
     return Obfuscation(preset if changed == preset else replace(changed, name=f"{preset.name}, changed"), chosen)
 
 
@@ -127,7 +127,7 @@ def selective_table(name: str, table: Mapping[str, Any]) -> str:
 
 @dataclass(frozen=True)
 class External(TypedSettings):
-    """Copies of all sources that another program made. folder: where they are, see `counterpart`."""
+    """Obfuscated copies made by an external program. folder: their location, see `counterpart`."""
 
     folder: str
 

@@ -17,8 +17,8 @@ from .vispr import VISPR
 
 # Datasets by name. To add one, write a module and add a line here.
 #
-# Those called `published` are the three of Ilic et al. (CVPR 2024) in the units that their figures were measured in.
-# The paper does not give the sizes of its test sets. They follow from Table 1, whose figures are fractions of them, and
+# The `published` variants are the three datasets of Ilic et al. (CVPR 2024), with the paper's evaluation units. The
+# paper does not give the sizes of its test sets. They follow from Table 1, whose figures are fractions of them, and
 # from the lists of its code. Some of these splits are more lenient than those of `kth`, `ipn` and `sbu`: use them to
 # compare with published figures, and the others to judge methods.
 DATASETS: dict[str, type[AnnotatedDataset]] = {

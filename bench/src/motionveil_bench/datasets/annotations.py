@@ -1,4 +1,4 @@
-"""Reading of annotation files. Errors name the file and the line."""
+"""Reads annotation files. Errors include the file name and line number."""
 
 import csv
 import json
@@ -18,15 +18,15 @@ Item = TypeVar("Item")
 def read_lines(
     path: Path, parse: Callable[[Line], Item], columns: Sequence[str] = (), *, ends_early: bool = False
 ) -> list[Item]:
-    """Return what a function makes of each line of a CSV file whose first line names the columns.
+    """Parse each row of a CSV file with a header.
 
     Args:
         path: The file.
-        parse: May raise ValueError, LookupError or TypeError for a line that is not as expected.
-        columns: Names for a file without heading, whose columns are separated by white space.
-        ends_early: Whether the last values of a line may be missing.
+        parse: May raise ValueError, LookupError or TypeError for a malformed line.
+        columns: Column names for a headerless, whitespace-separated file.
+        ends_early: Whether trailing values may be missing.
 
-    Raises InputError, with the line, if one is not as expected, or if there are none.
+    Raises InputError for a malformed line (with its number), or if there are no rows.
     """
     names, items = list(columns), []
     for number, line in enumerate(read_text(path, most=1_000_000_000).removeprefix("\ufeff").splitlines(), 1):
@@ -51,7 +51,7 @@ def read_lines(
 
 
 def span_of(line: Line, first: str, last: str) -> tuple[int, int]:
-    """Return start and stop, counted from 0, of frames that two columns count from 1, with the last included."""
+    """Convert a 1-based inclusive frame range in two columns to a 0-based (start, stop)."""
     start, stop = int(line[first]) - 1, int(line[last])
     if not 0 <= start < stop:
         raise ValueError(f"the clip goes from frame {start + 1} to {stop}")
@@ -59,7 +59,7 @@ def span_of(line: Line, first: str, last: str) -> tuple[int, int]:
 
 
 def groups_of(pattern: re.Pattern[str], text: str) -> tuple[str, ...]:
-    """Return the groups of a pattern that a whole name matches. Raises ValueError for others."""
+    """Match a whole name against a pattern and return the groups. Raises ValueError if it does not match."""
     match = pattern.fullmatch(text)
     if match is None:
         raise ValueError(f"{text!r} is no such name")
@@ -67,7 +67,7 @@ def groups_of(pattern: re.Pattern[str], text: str) -> tuple[str, ...]:
 
 
 def read_json(path: Path) -> Any:
-    """Read a JSON file. Raises InputError, with the line, if it is damaged."""
+    """Read a JSON file. Raises InputError, with the line number, if it is malformed."""
     try:
         return json.loads(read_text(path, most=1_000_000_000))
     except json.JSONDecodeError as error:

@@ -101,7 +101,7 @@ class ClassFolder(AnnotatedDataset):
 
 
 def _is_clip(path: Path) -> bool:
-    """Whether a path is a video file or a folder that holds pictures; hidden ones are not."""
+    """Whether a path is a video file or an image folder, and not hidden."""
     if path.name.startswith("."):
         return False
     if path.is_dir():

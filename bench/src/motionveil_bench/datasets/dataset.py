@@ -50,7 +50,7 @@ class AnnotatedDataset(ABC):
     origin: ClassVar[Origin]
     places: ClassVar[tuple[str, ...]] = ("",)  # folders below the root where the annotation files may be
     key_files: ClassVar[tuple[str, ...]] = ("",)  # that folder holds one of these
-    folds: ClassVar[tuple[int, int]] = (1, 1)  # numbers of folds: of the task `action`, and of each other task
+    folds: ClassVar[tuple[int, int]] = (1, 1)  # fold counts: for `action`, and for each other task
     views: ClassVar[int] = 0  # frames of a test clip over which frame networks average; 0 for the network's own number
 
     tasks: Mapping[str, Task]
@@ -100,7 +100,7 @@ class AnnotatedDataset(ABC):
         return self._records[task]
 
     def sources(self, tasks: Iterable[str] | None = None) -> tuple[str, ...]:
-        """Return the sources of the clips of these tasks, without repetitions. Default: of all tasks."""
+        """Return the sources of the clips of these tasks, without duplicates. Default: all tasks."""
         wanted = self.tasks if tasks is None else tasks
         return tuple(sorted({record.source for task in wanted for record in self.records(task)}))
 
@@ -170,7 +170,7 @@ def base_name(dataset: str) -> str:
 
 
 def mirrored_names(classes: Sequence[str]) -> dict[str, str]:
-    """Return pairs of classes that differ in left and right, or in the sense of rotation, see `Task.mirrored`."""
+    """Return class pairs that swap when mirrored (left/right, rotation direction), see `Task.mirrored`."""
     sides = re.compile("anticlockwise|clockwise|left|right")
     opposites = {name: sides.sub(lambda found: _OPPOSITE[found[0]], name.lower()) for name in classes}
     own = {name.lower(): name for name in classes}
@@ -192,7 +192,7 @@ def split_by(records: Sequence[Record], part_of: Callable[[Record], SplitPart]) 
 def rotated(items: Iterable[Item], fold: int) -> dict[Item, SplitPart]:
     """Assign items to parts such that each item is in the test part of exactly one of three folds.
 
-    Every third item is for the test, and every fifth of the others for validation.
+    Every third item goes to test, and every fifth of the rest to validation.
     """
     distinct = list(dict.fromkeys(items))
     parts: dict[Item, SplitPart] = dict.fromkeys(distinct[fold::3], "test")
@@ -229,7 +229,7 @@ def carve(records: Sequence[Record], task: str, share: float, *, by_subject: boo
 def split_off(
     train: Sequence[Record], test: Sequence[Record], task: str, share: float, *, by_subject: bool = True
 ) -> Split:
-    """Return a split whose validation clips `carve` takes from the training clips."""
+    """Return a split with validation clips held out from training by `carve`."""
     held = carve(train, task, share, by_subject=by_subject)
     rest = tuple(record for record in train if record.name not in held)
     return Split(rest, tuple(record for record in train if record.name in held), tuple(test))
@@ -238,6 +238,6 @@ def split_off(
 def split_tested(
     records: Sequence[Record], is_tested: Callable[[Record], bool], task: str, share: float, *, by_subject: bool = True
 ) -> Split:
-    """Return a split whose test clips a function selects, and whose validation clips `carve` takes from the others."""
+    """Return a split with test clips chosen by a predicate, and validation clips held out by `carve`."""
     train = [record for record in records if not is_tested(record)]
     return split_off(train, [record for record in records if is_tested(record)], task, share, by_subject=by_subject)

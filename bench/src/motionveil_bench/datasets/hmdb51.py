@@ -13,7 +13,7 @@ from .annotations import read_json, read_lines
 from .dataset import AnnotatedDataset, Origin, rotated, split_by, split_off
 
 FOLDER = "testTrainMulti_7030_splits"
-# What a name ends with: body parts seen, camera motion, people, viewpoint, quality, number.
+# File name suffix: visible body parts, camera motion, people, viewpoint, quality, number.
 _TAGS = re.compile(r"_[hlfu]_(nm|cm)_np\d+_(fr|ba|le|ri)_(bad|med|goo)_\d+\.avi$")
 _USE = {"0": "", "1": "train", "2": "test"}
 Value = TypeVar("Value")
@@ -22,9 +22,9 @@ Value = TypeVar("Value")
 class HMDB51(AnnotatedDataset):
     """HMDB51 (Kuehne et al., 2011): 6766 clips, 51 actions.
 
-    Read from the lists ``<action>_test_split<1 to 3>.txt``, in which 1 is training, 2 test, 0 not used.
-    Task `action`, three folds, the publisher's: per class 70 clips for training and 30 for the test, of other films.
-    Of each class some whole films of the training part are for validation.
+    Read from the lists ``<action>_test_split<1 to 3>.txt``, in which 1 is training, 2 test, 0 not used. Task `action`,
+    three official folds: 70 training and 30 test clips per class, from different films. Some training films of each
+    class are held out for validation.
     """
 
     name = "hmdb51"
@@ -78,7 +78,7 @@ class HMDB51(AnnotatedDataset):
 
 
 COEXISTING = "coexisting"
-# The names of the values 0, 1, 2 …; several values at once are the last one of those that have it.
+# Names of the values 0, 1, 2 …; where an attribute allows several values at once, that is the last name.
 ATTRIBUTES = {
     "gender": ("unidentifiable", "male", "female", COEXISTING),
     "face": ("invisible", "partial", "complete"),
@@ -91,20 +91,20 @@ ATTRIBUTES = {
 class PAHMDB51(HMDB51):
     """PA-HMDB51 (Wu et al., TPAMI 2020): five attributes, frame by frame, of clips of HMDB51.
 
-    Read from ``raw_pa_hmdb51_annos/<action>.json`` (or ``PrivacyAttributes/``, the later edition, which knows several
-    values at once), ``test_set/<action>.txt`` (without it, all that is annotated) and the lists of HMDB51, which lie
-    beside them, in ``../hmdb51`` or below the root. Values are spans [first frame, last frame, value] from 0; where
-    spans overlap, the later one counts, as in the published code. Frames without a value belong to no clip.
+    Read from ``raw_pa_hmdb51_annos/<action>.json`` (or ``PrivacyAttributes/``, the later edition, which allows several
+    values at once), ``test_set/<action>.txt`` (without it, all annotated clips) and the lists of HMDB51, found next to
+    them, in ``../hmdb51`` or below the root. Values are spans [first frame, last frame, value] from 0; where spans
+    overlap, the later one wins, as in the published code. Frames without a value belong to no clip.
 
     The early edition's files of five actions repeat the clips of others (climb_stairs in dive, and so on), 76 names in
     all; a clip counts only under the action in its name. That leaves 506 of the 582 lines of the test lists.
 
-    Task `action`: fold 0 is the published one: the test lists are the test, all other clips of HMDB51 train. Fold 1 is
-    the same without the clips of tested films in training. Some films of the training part are for validation.
-    Tasks `gender`, `face`, `nudity`, `skin_color`, `relationship`: a clip is a run of frames with one value. Task
-    `attributes`: which of the five have a value other than 0 (several may hold), as in the published evaluation; a clip
-    is a run of frames where that is known and does not change. Its classes are those of VISPR's task of the same name,
-    so that networks can be trained there, as published. For these six tasks there are three folds by films.
+    Task `action`: fold 0 is the published one: test on the test lists, train on the rest of HMDB51. Fold 1 is the same
+    without the clips of tested films in training. Some training films are held out for validation. Tasks `gender`,
+    `face`, `nudity`, `skin_color`, `relationship`: a clip is a run of frames with one value. Task `attributes`: which
+    of the five have a value other than 0 (multi-label), as in the published evaluation; a clip is a run of frames where
+    that is known and does not change. Its classes are those of VISPR's task of the same name, so that networks can be
+    trained there, as published. For these six tasks there are three folds, split by film.
     """
 
     name = "pa_hmdb51"

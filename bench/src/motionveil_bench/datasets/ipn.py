@@ -18,8 +18,8 @@ class IPNHand(AnnotatedDataset):
     included) and ``metadata_train.csv``, ``metadata_test.csv`` (M or W). One clip is one gesture; the 1431 spans
     without one (D0X) are left out, as in Ilic et al. (CVPR 2024).
 
-    Tasks `action` and `gender`, one fold each, the publisher's: 37 people for training, 13 for the test. Of the
-    training people some of each gender are for validation; nobody is in two parts.
+    Tasks `action` and `gender` use the official split: 37 people for training, 13 for testing. Some training subjects
+    of each gender are held out for validation; the splits are subject-disjoint.
     """
 
     name = "ipn"
@@ -49,7 +49,7 @@ class IPNHand(AnnotatedDataset):
             metadata = self.annotations / f"metadata_{part}.csv"
             genders = dict(read_lines(metadata, lambda line: (line["video"], GENDERS[line["label"]])))
             self._genders |= genders
-            self._tested = {_subject_of(video) for video in genders}  # finally those of the test
+            self._tested = {_subject_of(video) for video in genders}  # ends up as the test subjects
             clips = read_lines(self.annotations / f"Annot_{part}List.txt", self._record)
             yield from (clip for clip in clips if clip is not None)
 
@@ -73,10 +73,10 @@ def _subject_of(video: str) -> str:
 
 
 class IPNPublished(IPNHand):
-    """IPN Hand as Ilic et al. (CVPR 2024) count it: the gender is recognised in whole videos, of which 52 test.
+    """IPN Hand as evaluated by Ilic et al. (CVPR 2024): gender is classified per video, on 52 test videos.
 
     Inferred from Table 1: 88.46 (ResNet-18) is 46 of 52, 94.23 (ViT-B/16) 49 of 52, and metadata_test.csv has 52
-    videos. Actions and people are as in `ipn`; nobody is in two parts.
+    videos. Actions and people are as in `ipn`; the splits are subject-disjoint.
     """
 
     name = "ipn_published"

@@ -10,24 +10,24 @@ from .dataset import AnnotatedDataset, Origin, SplitPart, split_by, split_off
 
 ACTIONS = ("boxing", "handclapping", "handwaving", "jogging", "running", "walking")
 PEOPLE = tuple(f"person{number:02}" for number in range(1, 26))
-# The people of the official parts; the other nine are for the test.
+# Official training and validation subjects; the other nine are the test set.
 TRAINING = (11, 12, 13, 14, 15, 16, 17, 18)
 VALIDATION = (19, 20, 21, 23, 24, 25, 1, 4)
-MISSING = "person13_handclapping_d3"  # from the archive; lists that have it repeat the times of d2
+MISSING = "person13_handclapping_d3"  # not in the archive; lists that include it repeat the times of d2
 _NAME = re.compile(r"(person\d\d)_([a-z]+)_(d[1-4])")
 
 
 class KTH(AnnotatedDataset):
     """KTH actions (Schüldt et al., 2004): 2391 sequences in 599 videos, 6 actions, 25 people, 4 settings.
 
-    Read from ``sequences.csv`` (the times of up to four sequences per video, as in the publisher's 00sequences.txt)
-    and ``metadata.csv`` (training or test, per video, for the identity), both as the code of Ilic et al. (CVPR 2024)
-    has them. One clip is one sequence, as between sequences nobody may be there. Sequences of some videos overlap by
-    a few frames, as published; none reaches into another video.
+    Read from ``sequences.csv`` (the times of up to four sequences per video, as in the publisher's 00sequences.txt) and
+    ``metadata.csv`` (training or test, per video, for the identity), both from the code of Ilic et al. (CVPR 2024). One
+    clip is one sequence, since the scene may be empty between sequences. Sequences of some videos overlap by a few
+    frames, as published; none reaches into another video.
 
-    Task `action`, one fold: the publisher's, by people, 8 for training, 8 for validation, 9 for the test.
-    Task `identity`, one fold: metadata.csv has one test video of each person and action; of the three others one,
-    which changes its setting from person to person and action to action, is for validation (a single one trains).
+    Task `action` uses the official split by subject: 8 for training, 8 for validation, 9 for testing. Task `identity`
+    has one fold: metadata.csv lists one test video per person and action. One of the other three is held out for
+    validation, rotating through the settings (a lone video stays in training).
     """
 
     name = "kth"
@@ -97,12 +97,12 @@ def _part_of_person(record: Record) -> SplitPart:
 
 
 class KTHPublished(KTH):
-    """KTH by whole videos, as Ilic et al. (CVPR 2024) count it: 300 of them test actions, 150 the identity.
+    """KTH by whole videos, as in Ilic et al. (CVPR 2024): 300 test videos for actions, 150 for identity.
 
-    Inferred from Table 1: 89.67 (I3D) is 269 of 300, 88.33 (CSN) 265 of 300; 87.33 (ResNet-18) is 131 of 150, and 150
-    videos are the test of metadata.csv. Which 300 they are is not said, but that all 25 people train and test: here two
-    settings of each person and action train, of which some are for validation, and the other two test. **The same
-    people are in all parts**, so actions are easier than in `kth`.
+    Inferred from Table 1: 89.67 (I3D) is 269 of 300, 88.33 (CSN) 265 of 300; 87.33 (ResNet-18) is 131 of 150, and
+    metadata.csv has 150 test videos. The paper does not say which 300, only that all 25 people appear in both training
+    and test. Here, two settings per person and action are used for training and validation, and the other two for
+    testing. **The same people are in all splits**, so actions are easier than in `kth`.
     """
 
     name = "kth_published"

@@ -32,10 +32,10 @@ from .sources import is_there
 # The rows of a clip: frames; flow to the previous frame in Middlebury colours; maximum saliency of all templates;
 # output of the filler; result.
 STRIPS = ("original", "flow", "saliency", "noise", "obfuscated")
-_MOMENTS = 6  # frames that are shown of a clip
+_MOMENTS = 6  # frames shown per clip
 _HEIGHT = 112  # their height on the page
 _SIDE = 224  # short side at which clips are processed
-_LONGEST = 90  # frames of a clip that are processed at most, from its middle
+_LONGEST = 90  # maximum frames processed per clip, taken from its middle
 
 
 def write_page(
@@ -55,7 +55,7 @@ def write_page(
 
     Args:
         hide: Templates and groups for saliency and result.
-        on_progress: Called with the number of finished clips, and of all.
+        on_progress: Called with the finished and total clip counts.
 
     Raises:
         OutputError: If the file exists or cannot be written.
@@ -93,7 +93,7 @@ def write_page(
 
 
 def choose_clips(root: Path, split: Split, task: str, limit: int) -> list[tuple[str, Record]]:
-    """(part, record) of up to `limit` existing clips, taken in turns from each class and part."""
+    """(part, record) of up to `limit` existing clips, taken round-robin from each class and part."""
     queues: dict[tuple[str, str], list[Record]] = defaultdict(list)
     for part, records in split.parts.items():
         for record in records:
@@ -119,7 +119,7 @@ def label_of(record: Record, task: str) -> str:
 def draw_strips(root: Path, record: Record, networks: Networks, hide: Sequence[str]) -> dict[str, UInt8Array]:
     """Return the rows of a clip by name: images of six moments from beginning to end, side by side.
 
-    Long clips are processed in their middle only. Raises InputError if the clip cannot be read.
+    Only the middle of a long clip is processed. Raises InputError if the clip cannot be read.
     """
     window, count = window_of(root, record)
     moments = {round(moment) for moment in np.linspace(min(1, count - 1), count - 1, _MOMENTS)}
@@ -163,5 +163,5 @@ def _flow(clip: Clip, index: int) -> UInt8Array:
     flow = clip.flow_to_previous[index] if clip.flow_to_previous is not None else None
     if flow is None:
         return np.full((height, width, 3), 255, np.uint8)
-    # Full colours from a motion per frame of 2 % of the height on.
+    # Colours saturate at a motion of 2% of the height per frame.
     return drawing.flow_colours(ops.resize_flow(flow, (height, width)), largest=max(0.5, 0.02 * height))

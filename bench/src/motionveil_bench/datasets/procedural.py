@@ -93,7 +93,7 @@ def make(
 ) -> Procedural:
     """Write a dataset into a new folder, with `num_clips` clips of each subject and action.
 
-    The same arguments yield the same frames. The folder appears complete or not at all.
+    The same arguments yield the same frames. The folder is created atomically.
 
     Args:
         num_subjects: At least 3, like `num_clips`.

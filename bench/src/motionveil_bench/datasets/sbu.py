@@ -11,12 +11,12 @@ from .dataset import AnnotatedDataset, Origin, split_tested
 ACTIONS = (
     "approaching", "departing", "kicking", "pushing", "shaking_hands", "hugging", "exchanging_object", "punching",
 )  # fmt: skip
-# Actor pairs, whoever of them acts, in the order of the numbers in the lists.
+# Unordered actor pairs, numbered as in the lists.
 PAIRS = (
     "s01s02", "s01s03", "s01s07", "s02s03", "s02s06", "s02s07", "s03s04", "s03s05", "s03s06", "s02s04", "s04s06",
     "s02s05", "s03s07",
 )  # fmt: skip
-# The publisher's five folds of the 21 sets; in a set, the first actor acts and the second reacts.
+# The five official folds of the 21 sets; in a set, the first actor acts and the second reacts.
 FOLDS = (
     ("s01s02", "s03s04", "s05s02", "s06s04"),
     ("s02s03", "s02s07", "s03s05", "s05s03"),
@@ -30,12 +30,12 @@ _NAME = re.compile(r"(s\d\ds\d\d)/(0[1-8])/(\d{3})")
 class SBU(AnnotatedDataset):
     """SBU Kinect Interaction (Yun et al., 2012): 282 clips, 8 actions, 21 sets of 13 actor pairs of 7 people.
 
-    Read from ``train.txt`` and ``test.txt`` (188 and 94 clips), as the code of Ilic et al. (CVPR 2024) has them.
+    Read from ``train.txt`` and ``test.txt`` (188 and 94 clips), from the code of Ilic et al. (CVPR 2024).
 
-    Task `action`: folds 0 to 4 are the publisher's, by sets; some sets of the training part are for validation. The
-    same seven people act in all folds. Fold 5 is that of the lists, where clips of one set are in both parts.
-    Task `identity`: which of the 13 pairs it is, one fold, that of the lists; of each pair some training clips are for
-    validation.
+    Task `action`: folds 0 to 4 are the official ones, split by set, with some training sets held out for validation.
+    The same seven people act in all folds. Fold 5 follows the lists, which put clips of the same set in both training
+    and test. Task `identity` (one of 13 pairs) has one fold, from the lists, with some training clips of each pair held
+    out for validation.
     """
 
     name = "sbu"
@@ -71,7 +71,7 @@ class SBU(AnnotatedDataset):
         return Record(line["name"], self._frames(line["name"]), labels, one_set, *span_of(line, "t_start", "t_end"))
 
     def _frames(self, name: str) -> str:
-        """Return the folder of frames or, where depth lies beside colour, the pattern of those in colour."""
+        """Return the frame folder, or a pattern for the RGB frames if it also holds depth maps."""
         folder = self._source(name, f"{name[:6]}/{name}")
         suffixes = [suffix for suffix in ("png", "jpg") if any((self.root / folder).glob(f"rgb*.{suffix}"))]
         return f"{folder}/rgb*.{suffixes[0]}" if suffixes else folder
@@ -86,8 +86,8 @@ class SBU(AnnotatedDataset):
 
 
 class SBUPublished(SBU):
-    """SBU as Ilic et al. (CVPR 2024) count it: the lists of 188 and 94 clips for both tasks; privacy networks see 16
-    frames.
+    """SBU as evaluated by Ilic et al. (CVPR 2024): the lists of 188 and 94 clips for both tasks; privacy networks see
+    16 frames.
 
     Inferred from Table 1: 90.43 (ResNet-18) is 85 of 94, 92.55 (MViT) 87 of 94. (87.50 is 77 of 88, 91.11 82 of 90: the
     last batch seems to have been left out for some networks; here all 94 count.) **Clips of one set are in all parts.**

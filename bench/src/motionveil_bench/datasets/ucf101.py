@@ -1,4 +1,4 @@
-"""UCF101, and the five of its classes that people recognise without any appearance."""
+"""UCF101, and a five-class subset that humans can recognise from motion alone."""
 
 import re
 from collections.abc import Iterable
@@ -17,9 +17,9 @@ _NAME = re.compile(r"(\w+)/(v_\w+_g\d\d)_c\d\d\.avi")
 class UCF101(AnnotatedDataset):
     """UCF101 (Soomro et al., 2012): 13320 clips, 101 actions.
 
-    Read from ``classInd.txt``, ``trainlist01.txt`` and ``testlist01.txt`` to ``testlist03.txt``: all else trains.
-    Task `action`, three folds, the publisher's: clips of one group (gNN of a class, cut from one video) are never in
-    two parts. Of each class some whole groups of the training part are for validation.
+    Read from ``classInd.txt``, ``trainlist01.txt`` and ``testlist01.txt`` to ``testlist03.txt``; all other clips are
+    training data. Task `action`, three official folds: clips of one group (gNN of a class, cut from one video) never
+    cross splits. Some training groups of each class are held out for validation.
     """
 
     name = "ucf101"
@@ -36,7 +36,7 @@ class UCF101(AnnotatedDataset):
     places = ("", "ucfTrainTestlist", "splits", "annotations")
     key_files = ("classInd.txt",)
     chosen: ClassVar[tuple[str, ...]] = ()  # the classes that are used; empty for all
-    required_lists: ClassVar[int] = 3  # the splits that have to be there
+    required_lists: ClassVar[int] = 3  # number of splits that must exist
 
     def _make_tasks(self) -> Iterable[Task]:
         classes = read_lines(self.annotations / "classInd.txt", lambda line: line["name"], ("number", "name"))
@@ -73,10 +73,10 @@ class UCF101(AnnotatedDataset):
 
 
 class UCF5(UCF101):
-    """Five classes of UCF101: those of the study with people of Ilic et al. (ECCV 2022, "Is Appearance Free Action
-    Recognition Possible?"; their code names them), recognised from motion alone nearly as well as from video.
+    """The five UCF101 classes from the human study by Ilic et al. (ECCV 2022, "Is Appearance Free Action Recognition
+    Possible?"; their code names them), recognised from motion alone nearly as well as from video.
 
-    Read from the lists of UCF101, of which only lines of the five classes count; the first split has to be there.
+    Read from the UCF101 lists, filtered to these classes. Only the first split is required.
     """
 
     name = "ucf101_5"

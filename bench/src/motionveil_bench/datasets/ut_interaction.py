@@ -26,13 +26,13 @@ class UTInteraction(AnnotatedDataset):
     validation. Folds 3 to 22 are the usual leave-one-sequence-out within a set: fold 2 + n tests on sequence n, and
     the one after it in its set is for validation.
 
-    Task `identity`: which of the twenty pairs it is. Fold k tests on the actions k and k + 3, of which neither training
-    nor validation has seen any; over three folds every clip is tested once. A pair is known by its clothes too, as the
-    same people come back in others. Crops of `point` show one of the two.
+    Task `identity`: one of the twenty pairs. Fold k tests on actions k and k + 3, which are unseen in training and
+    validation; the three folds test every clip once. Clothing is part of a pair's identity, since the same people
+    reappear in different outfits. Crops of `point` show only one person.
 
-    Sequence 6 has no punch and sequence 8 has two (``43_8_4`` and ``44_8_4``). That is no wrong label: both show the
-    black jacket and the red hood of sequence 8, not the striped shirts of sequence 6, and the archive's index, which
-    runs with the time of recording, has both among the clips of sequence 8. They stay as published.
+    Sequence 6 has no punch and sequence 8 has two (``43_8_4`` and ``44_8_4``). This is not a labelling error: both show
+    the black jacket and the red hood of sequence 8, not the striped shirts of sequence 6, and the archive's index,
+    which is chronological, has both among the clips of sequence 8. They stay as published.
     """
 
     name = "ut_interaction"

@@ -23,7 +23,7 @@ _NAMES = """
     a103_license_plate_complete a104_license_plate_partial
 """
 ALL = tuple(_NAMES.split())  # the attributes in the order of the publisher's attributes.tsv
-# What counts for the attributes of PA-HMDB51, as its attributes_pa_hmdb51.csv says.
+# Mapping to the PA-HMDB51 attributes, from its attributes_pa_hmdb51.csv.
 OF_PA_HMDB51 = {
     "gender": ("a4_gender",),
     "face": ("a9_face_complete", "a10_face_partial"),
@@ -40,8 +40,8 @@ class VISPR(AnnotatedDataset):
     Read from one JSON file per photograph, whose `labels` is a list of attributes, in ``train2017``, ``val2017`` and
     ``test2017``: below ``annotations/``, beside the photographs, or in ``train2017_annotation`` and so on.
 
-    Task `vispr`: the 68 attributes. Task `attributes`: the five of PA-HMDB51, under the names that it has for them.
-    One fold, the publisher's: 10000 photographs for training, 4167 for validation, 8000 for the test.
+    Task `vispr`: the 68 attributes. Task `attributes`: the five of PA-HMDB51, under its names. One official fold: 10000
+    photographs for training, 4167 for validation, 8000 for testing.
     """
 
     name = "vispr"

@@ -65,7 +65,7 @@ def _as_clips(pictures: Tensor, count: int) -> Tensor:
 class PictureDegradation(Degradation):
     """A degradation that processes each frame separately, at sides that are multiples of `multiple`.
 
-    one_channel: whether it produces grey images: the mean of the channels, three times.
+    one_channel: output greyscale, with the channel mean repeated three times.
     """
 
     multiple = 1
@@ -75,7 +75,7 @@ class PictureDegradation(Degradation):
         """See `Degradation.forward`; previous is ignored."""
         pictures = _as_pictures(frames)
         height, width = pictures.shape[-2:]
-        # To twice the multiple at least, since an instance norm needs maps of more than one cell.
+        # Pad to at least twice the multiple, since instance norm needs maps of more than one cell.
         down, right = (max(2 * self.multiple - side, -side % self.multiple) for side in (height, width))
         if down or right:
             pictures = functional.pad(pictures, (0, right, 0, down), mode="replicate")
@@ -221,10 +221,10 @@ class BlurDifferenceQuantise(Degradation):
 
     Args:
         kernel: Width of the blur in pixels, odd.
-        sigma: Its standard deviation at the beginning of training.
-        levels: Number of levels of the quantisation, which has one bin less.
+        sigma: Initial standard deviation of the blur.
+        levels: Number of quantisation levels, one more than the number of bins.
         hardness: Steepness of the steps between levels, in units of a level.
-        reach: Difference of brightness, in [0, 1], that is mapped to the outermost level; larger ones are as well.
+        reach: Brightness difference, in [0, 1], at which the output saturates.
     """
 
     name = "blur_difference_quantise"
@@ -283,8 +283,7 @@ class LowResolution(Degradation):
     super-resolution); in evaluation, frames are not transformed.
 
     Attributes:
-        factor: Instead of `size`: how many times smaller a frame of 224 pixels becomes, as published (ELR s = 16, 32,
-            64).
+        factor: Alternative to `size`: the downsampling factor for a 224-pixel frame, as published (ELR s = 16, 32, 64).
         transforms: Buffer (num_transforms, 4), see `transformed`; initially the identity, to be set by a trainer.
     """
 

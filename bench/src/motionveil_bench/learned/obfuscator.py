@@ -1,4 +1,4 @@
-"""A trained network as an obfuscator: clips in, clips out; and its file."""
+"""Runs a trained network as an obfuscator, and saves and loads it."""
 
 import copy
 import json
@@ -32,13 +32,13 @@ LEARNED_METHODS: dict[str, str] = {
     "spact": "a network against contrastive features, without labels of people (Dave et al., CVPR 2022)",
 }
 _HOW_TO_MAKE = "motionveil bench learn EXPERIMENT.toml --root DIR -o FOLDER"
-# How frames are resized to the size of training. squash: to a square, whatever their shape; crop: by the short side,
+# How frames are resized to the training resolution. squash: to a square, whatever their shape; crop: by the short side,
 # keeping the aspect ratio, for networks that were trained on crops.
 Fit = Literal["squash", "crop"]
 
 
 class LearnedObfuscator:
-    """An `Obfuscator` that applies a network to whole frames, at the size of its training.
+    """An `Obfuscator` that applies a network to whole frames, at its training resolution.
 
     The network is fully convolutional and could process any size. At larger sizes it would preserve details that no
     attacker saw in training, so frames are downsampled first, and the result is enlarged: it contains nothing finer.
@@ -46,7 +46,7 @@ class LearnedObfuscator:
     Args:
         degradation: The network; it is copied.
         method: A name in `LEARNED_METHODS`.
-        size: Size of the frames in training, in pixels.
+        size: Training resolution, in pixels.
         fit: How frames are resized to it, see `Fit`.
         about: How it was trained, for manifests.
         device: A torch device name; 'auto' selects a GPU if there is one.
@@ -108,7 +108,7 @@ class LearnedObfuscator:
             warnings.warn(f"{self.method} compares frames: a single image becomes plain grey", stacklevel=2)
 
     def _resized(self, frame: UInt8Array) -> torch.Tensor:
-        """Return a frame at the size of the training, (1, 3, 1, H, W) float32 in [0, 1]."""
+        """Return a frame at the training resolution, (1, 3, 1, H, W) float32 in [0, 1]."""
         size = size_for(frame.shape[:2], self.size, self.fit)
         if frame.shape[:2] != size:
             smaller = size[0] <= frame.shape[0] and size[1] <= frame.shape[1]
@@ -143,7 +143,7 @@ def size_for(frame: tuple[int, int], size: int, fit: Fit) -> tuple[int, int]:
     return max(1, round(frame[0] * scale)), max(1, round(frame[1] * scale))
 
 
-_KEY = "motionveil.learned"  # of the description in the file
+_KEY = "motionveil.learned"  # metadata key in the file
 
 
 @dataclass(frozen=True)
@@ -195,7 +195,7 @@ def load_learned(path: str | Path, *, method: str | None = None, device: str = "
 
     Args:
         path: The file.
-        method: The method that it must have; None for any.
+        method: The expected method; None to accept any.
         device: Where it runs, see `LearnedObfuscator`.
 
     Raises:

@@ -17,7 +17,7 @@ Size = tuple[int, int, int]  # along time, height and width
 Convolution = Callable[[int, Size], nn.Module]  # (channels, stride) -> the convolution `b` of a bottleneck
 
 _DEPTHS = {50: (3, 4, 6, 3), 101: (3, 4, 23, 3)}
-_STRIDES: tuple[Size, ...] = ((1, 1, 1), (1, 2, 2), (1, 2, 2), (1, 2, 2))  # of the four stages; time is kept
+_STRIDES: tuple[Size, ...] = ((1, 1, 1), (1, 2, 2), (1, 2, 2), (1, 2, 2))  # per stage; no temporal downsampling
 
 
 def _convolution(channels: int, width: int, kernel: Size, stride: Size = (1, 1, 1), groups: int = 1) -> nn.Conv3d:
@@ -151,14 +151,14 @@ def resnet3d(
     return _initialised(chain(blocks=nn.Sequential(*blocks, _head(channels, num_classes, dropout))))
 
 
-_ALPHA = 4  # the fast pathway of SlowFast sees this many times as many frames as the slow one
-_BETA = 8  # it has this many times fewer channels
+_ALPHA = 4  # SlowFast frame rate ratio, fast to slow pathway
+_BETA = 8  # channel ratio, slow to fast pathway
 # Slow (N, C, T, H, W) and fast (N, C / BETA, ALPHA T, H, W); the slow one may have channels of the fast one too.
 Pathways = tuple[Tensor, Tensor]
 
 
 class _Fusion(nn.Module):
-    """Adds features of the fast pathway to the slow one, as further channels, twice as many."""
+    """Lateral connection: concatenates fast features, with doubled channels, onto the slow pathway."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
@@ -214,7 +214,7 @@ def slowfast_r50(num_classes: int) -> nn.Module:
     return _initialised(chain(split=_SplitPathways(), blocks=nn.Sequential(*blocks)))
 
 
-# Of the four stages of X3D: blocks, inner channels, output channels.
+# Per X3D stage: blocks, inner channels, output channels.
 _X3D_STAGES = ((1, 54, 24), (2, 108, 48), (5, 216, 96), (3, 432, 192))
 
 
@@ -223,7 +223,7 @@ class _SqueezeExcitation(nn.Module):
 
     def __init__(self, channels: int) -> None:
         super().__init__()
-        # A sixteenth, as a multiple of 8, without losing more than a tenth.
+        # Reduce by 16 and round to a multiple of 8, rounding down by at most 10%.
         inner = max(8, int(channels / 16 + 4) // 8 * 8)
         inner += 8 if inner < 0.9 * channels / 16 else 0
         self.block = nn.Sequential(
@@ -235,7 +235,7 @@ class _SqueezeExcitation(nn.Module):
 
 
 class ProjectedPool(nn.Module):
-    """Average pooling between two convolutions, in all positions of the published window; smaller inputs completely."""
+    """Average pooling between two convolutions. Slides the published window; smaller inputs are pooled globally."""
 
     def __init__(self, channels: int, inner: int, width: int, window: Size) -> None:
         super().__init__()
@@ -268,7 +268,7 @@ class X3DHead(nn.Module):
 def x3d(num_classes: int, *, num_frames: int, size: int, depth: float) -> nn.Module:
     """Return X3D (Feichtenhofer, CVPR 2020) for clips of `num_frames` frames of `size` pixels.
 
-    X3D-S is trained at 160 pixels, and published with results at 182. depth: factor on the number of blocks.
+    X3D-S is trained at 160 pixels, and published with results at 182. depth: depth multiplier.
     """
     channels = _X3D_STAGES[0][2]
     # PyTorchVideo calls the spatial convolution `conv_t` and the temporal one `conv_xy`.
@@ -304,7 +304,7 @@ class E2S(nn.Module):
         return self.head(torch.cat([self.flowstream(flow), self.rgbstream(frames)], 1))
 
 
-# Output channels of the convolutions of C3D; a pool follows each but the first of two.
+# Output channels of the C3D convolutions. Each is followed by pooling, except the first of a pair.
 _C3D_WIDTHS = {"1": 64, "2": 128, "3a": 256, "3b": 256, "4a": 512, "4b": 512, "5a": 512, "5b": 512}
 
 
@@ -317,7 +317,7 @@ def c3d(num_classes: int) -> nn.Module:
             window = (1, 2, 2) if name == "1" else (2, 2, 2)
             layers[f"pool{name}"] = nn.MaxPool3d(window, padding=(0, 1, 1) if name == "5b" else 0)
         channels = width
-    layers["size"] = nn.AdaptiveAvgPool3d((1, 4, 4))  # as published, it is that already
+    layers["size"] = nn.AdaptiveAvgPool3d((1, 4, 4))  # a no-op at the published input size
     layers["flat"] = nn.Flatten()
     for name, channels in (("6", 512 * 4 * 4), ("7", 4096)):
         layers |= {f"fc{name}": nn.Linear(channels, 4096), f"relu{name}": nn.ReLU(), f"dropout{name}": nn.Dropout(0.5)}

@@ -1,7 +1,7 @@
 """Convolutional networks for frames: ResNets, MobileNet v1, Inception and EfficientNet-lite0.
 
-All take frames (N, 3, H, W) to logits (N, num_classes) and end in the mean over all places, so that H and W are free.
-Where published weights are in PyTorch, parameters have their names and shapes.
+All take frames (N, 3, H, W) to logits (N, num_classes) and end in global average pooling, so H and W may vary. Where
+published weights are in PyTorch, parameters have their names and shapes.
 """
 
 from collections import OrderedDict
@@ -14,7 +14,7 @@ from torch.nn import functional
 
 from .network import HalvingPool, Mean, SameConvolution, chain, initialise
 
-_norm = partial(nn.BatchNorm2d, eps=0.001)  # as in TensorFlow; torch's own epsilon is a hundredth of it
+_norm = partial(nn.BatchNorm2d, eps=0.001)  # as in TensorFlow; torch defaults to 1e-5
 
 
 def _convolution(channels: int, width: int, size: int, stride: int = 1) -> nn.Conv2d:
@@ -107,7 +107,7 @@ def _stages(
 def resnet(
     num_classes: int, block: Callable[[int, int, int], nn.Module], depths: Sequence[int], width: int
 ) -> nn.Module:
-    """Return a ResNet (He et al., CVPR 2016) with the stride on the 3x3 convolution, as torchvision has it."""
+    """Return a ResNet (He et al., CVPR 2016) with the stride on the 3x3 convolution, as in torchvision."""
     strides = [(1 if index == 0 else 2, *[1] * (depth - 1)) for index, depth in enumerate(depths)]
     network = chain(
         conv1=_convolution(3, 64, 7, 2),
@@ -122,7 +122,7 @@ def resnet(
 
 
 def resnet_v2(num_classes: int, depths: Sequence[int]) -> nn.Module:
-    """Return a ResNet v2 with this number of blocks in each stage, as TF-slim has it."""
+    """Return a ResNet v2 with this number of blocks in each stage, as in TF-slim."""
     # TF-slim halves the size in the last block of a stage, torchvision in the first of the next.
     strides = [(*[1] * (depth - 1), 2 if index < 3 else 1) for index, depth in enumerate(depths)]
     network = chain(
@@ -137,12 +137,12 @@ def resnet_v2(num_classes: int, depths: Sequence[int]) -> nn.Module:
     return initialise(network, "fan_out")
 
 
-# Of the pointwise convolutions: channels at full width, and the stride of the depthwise convolution before.
+# Per block: pointwise channels at full width, and depthwise stride.
 _MOBILENET_LAYERS = ((64, 1), (128, 2), (128, 1), (256, 2), (256, 1), (512, 2), *[(512, 1)] * 5, (1024, 2), (1024, 1))
 
 
 def mobilenet_v1(num_classes: int, width: float = 1.0) -> nn.Module:
-    """Return a MobileNet v1 (Howard et al., 2017). width: factor on the number of channels of each layer."""
+    """Return a MobileNet v1 (Howard et al., 2017). width: the width multiplier."""
 
     def layer(channels: int, width: int, size: int, stride: int = 1, groups: int = 1) -> nn.Module:
         convolution = SameConvolution(channels, width, size, stride, groups)
@@ -154,8 +154,8 @@ def mobilenet_v1(num_classes: int, width: float = 1.0) -> nn.Module:
         wider = max(int(full * width), 8)
         blocks.append(nn.Sequential(layer(channels, channels, 3, stride, channels), layer(channels, wider, 1)))
         channels = wider
-    # Initialised by the number of inputs: by outputs, torch would count all channels of a depthwise convolution, and
-    # its weights would be so small that the epsilon of the normalisation swallows what it finds.
+    # Use fan-in initialisation. For fan-out, torch counts all channels of a depthwise convolution, giving weights so
+    # small that the batch norm epsilon swamps the activations.
     return initialise(
         chain(
             stem=stem,
@@ -197,7 +197,7 @@ _V1_BLOCKS: dict[str, tuple[int, ...]] = {
 
 
 def inception_v1(num_classes: int) -> nn.Module:
-    """Return GoogLeNet (Szegedy et al., CVPR 2015) as torchvision has it, without its auxiliary heads."""
+    """Return GoogLeNet (Szegedy et al., CVPR 2015) as in torchvision, without its auxiliary heads."""
     layers: dict[str, nn.Module] = {
         "conv1": _normalised(nn.Conv2d(3, 64, 7, 2, 3, bias=False)),
         # Rounding up preserves the lower and right border.
@@ -212,7 +212,7 @@ def inception_v1(num_classes: int) -> nn.Module:
         branches = {
             "branch1": _same(channels, single, 1),
             "branch2": nn.Sequential(_same(channels, reduced3, 1), _same(reduced3, width3, 3)),
-            # The published weights, of TF-slim and so of torchvision, have 3x3 in the place of 5x5.
+            # The published weights (TF-slim's, and hence torchvision's) use 3x3 instead of 5x5.
             "branch3": nn.Sequential(_same(channels, reduced5, 1), _same(reduced5, width5, 3)),
             "branch4": nn.Sequential(nn.MaxPool2d(3, 1, 1), _same(channels, pooled, 1)),
         }
@@ -252,7 +252,7 @@ def _v2_blocks() -> Iterator[nn.Module]:
 
 
 def inception_v2(num_classes: int) -> nn.Module:
-    """Return BN-Inception (Ioffe and Szegedy, ICML 2015), as `inception_v2` of TF-slim has it."""
+    """Return BN-Inception (Ioffe and Szegedy, ICML 2015), as in TF-slim's `inception_v2`."""
     network = chain(
         # Eight filters of 7x7 for each colour, mixed by 1x1. TF-slim normalises neither.
         stem=nn.Sequential(SameConvolution(3, 24, 7, 2, groups=3), nn.Conv2d(24, 64, 1), nn.ReLU()),
@@ -268,8 +268,7 @@ def inception_v2(num_classes: int) -> nn.Module:
     return initialise(network)
 
 
-# Stages of EfficientNet-lite0: blocks, width, stride of the first block, factor of the width inside a block, kernel
-# size.
+# Stages of EfficientNet-lite0: blocks, width, stride of the first block, expansion ratio, kernel size.
 _LITE0_STAGES = (
     (1, 16, 1, 1, 3), (2, 24, 2, 6, 3), (2, 40, 2, 6, 5), (3, 80, 2, 6, 3), (3, 112, 1, 6, 5), (4, 192, 2, 6, 5),
     (1, 320, 1, 6, 3),

@@ -1,4 +1,4 @@
-"""Classifiers of the transformers library, from a local folder or from the user's cache.
+"""Classifiers from the transformers library, from a local folder or from the user's cache.
 
 Supports its video classifiers, among them VideoMAE (Tong et al., NeurIPS 2022), TimeSformer (Bertasius et al., ICML
 2021), ViViT (Arnab et al., ICCV 2021), V-JEPA 2 (Assran et al., 2025) and X-CLIP (Ni et al., ECCV 2022), and all its
@@ -23,16 +23,16 @@ from ..files import sha256_of
 from ..records import hash_of
 from .network import IMAGENET, Network
 
-HUB = "hub:"  # prefix of the names of these networks; a folder or a name on the hub follows
+HUB = "hub:"  # name prefix, followed by a folder or a Hub model ID
 
-_FRAME_STRIDES = {"timesformer": 32, "vivit": 2}  # as published, which configurations do not say; 4 for the others
+_FRAME_STRIDES = {"timesformer": 32, "vivit": 2}  # as published (not in the configs); 4 for the others
 _HEADS = ("classifier.", "model.classifier.", "model.cls_classifier.", "model.distillation_classifier.")
 
 
 class HubClassifier(nn.Module):
-    """A classifier of transformers with our shapes: clips (N, 3, T, H, W) or frames (N, 3, H, W) to logits.
+    """Wraps a transformers classifier: clips (N, 3, T, H, W) or frames (N, 3, H, W) to logits.
 
-    Raises OptionError for clips with another number of frames than `num_frames`, if that is given.
+    Raises OptionError if `num_frames` is set and a clip has a different length.
     """
 
     def __init__(self, model: Any, num_frames: int | None = None) -> None:
@@ -52,9 +52,9 @@ class HubClassifier(nn.Module):
 
 
 class VideoFeatures(nn.Module):
-    """The video encoder of X-CLIP with a new linear layer on the embedding that it compares with texts.
+    """X-CLIP's video encoder, with a new linear head on its video-text embedding.
 
-    Clips are (N, 3, T, H, W), with the number of frames of its training.
+    Clips are (N, 3, T, H, W), with the same T as in pretraining.
     """
 
     def __init__(self, model: Any, num_classes: int) -> None:
@@ -70,10 +70,10 @@ class VideoFeatures(nn.Module):
 
 
 def hub_network(name: str) -> Network:
-    """Return the network in a folder, or with a name on the hub that is in the user's cache; the prefix is optional.
+    """Load a network from a folder, or by Hub ID from the user's cache. The prefix is optional.
 
     Its input is read from config.json and preprocessor_config.json. `build` returns the pretrained network; its last
-    layer is random for another number of classes.
+    layer is reinitialised if the class count differs.
 
     Raises:
         DependencyError: If transformers is not installed.
@@ -98,7 +98,7 @@ def hub_network(name: str) -> Network:
 
 
 def _build(name: str, num_classes: int) -> nn.Module:
-    """Return the network with its weights, and a new last layer for another number of classes.
+    """Return the pretrained network, with a new head if the class count differs.
 
     Raises WeightsError if there are no safetensors, or they belong to another network.
     """
@@ -123,7 +123,7 @@ def _build(name: str, num_classes: int) -> nn.Module:
         raise WeightsError(
             f"the weights in {name} do not fit its configuration, from {min(wrong)} on; fetch them again"
         )
-    # V-JEPA 2 has positions that do not end; the others only take the number of frames in their configuration.
+    # V-JEPA 2 accepts any clip length; the others only take the frame count in their config.
     fixed = video and config.model_type != "vjepa2"
     return HubClassifier(model.float(), getattr(config, "num_frames", None) if fixed else None)
 
@@ -142,7 +142,7 @@ def _import_transformers() -> Any:
 
 
 def _load(name: str, load: Callable[..., Any], **options: Any) -> Any:
-    """Call a loader of transformers on local files. Raises WeightsError with the way to get them."""
+    """Call a transformers loader on local files. Raises WeightsError with download instructions."""
     try:
         return load(name, local_files_only=True, trust_remote_code=False, **options)
     except ImportError as error:  # some networks need further packages, such as timm

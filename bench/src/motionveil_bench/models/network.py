@@ -1,4 +1,4 @@
-"""The table entry of a network, layers that several networks share, and what is trained of a pretrained network."""
+"""Network registry entries, shared layers, and fine-tuning helpers."""
 
 from collections import OrderedDict
 from collections.abc import Callable
@@ -17,7 +17,7 @@ IMAGENET = ((0.485, 0.456, 0.406), (0.229, 0.224, 0.225))
 
 @dataclass(frozen=True)
 class Network:
-    """One row of the table of networks.
+    """An entry in the network registry.
 
     Clip networks take (N, C, num_frames, size, size), frame networks (N, C, size, size), float32, normalised. Both
     return logits (N, num_classes).
@@ -27,7 +27,7 @@ class Network:
         num_frames: Frames of a clip, with `frame_stride` between them, as published (f x r).
         views: Number of samples of a test clip whose logits are averaged.
         flow: Whether C is 6: RGB, and the flow to the next frame in Middlebury colours; otherwise 3.
-        mean: Of the normalisation, like `deviation`.
+        mean: Input normalisation mean, used with `deviation`.
         head: Prefixes of the layers after the trunk in the state dict. They are skipped if a checkpoint has other
             classes.
         streams: Prefixes of the streams, each of which can start from a checkpoint of a single stream.
@@ -51,7 +51,7 @@ class Network:
 
 
 def chain(**parts: nn.Module) -> nn.Sequential:
-    """Return modules in sequence, with the names that their weights have in files."""
+    """Chain modules, named to match their checkpoint keys."""
     return nn.Sequential(OrderedDict(parts))
 
 
@@ -87,7 +87,7 @@ class SameConvolution(nn.Conv2d):
     """A convolution without bias, with an odd kernel size."""
 
     def __init__(self, inputs: int, outputs: int, kernel: int = 1, stride: int = 1, groups: int = 1) -> None:
-        # With a stride of 1 both sides are alike.
+        # With stride 1, padding is symmetric.
         padding = kernel // 2 if stride == 1 else 0
         super().__init__(inputs, outputs, kernel, stride, padding, groups=groups, bias=False)
 
@@ -97,7 +97,7 @@ class SameConvolution(nn.Conv2d):
 
 
 class HalvingPool(nn.Module):
-    """Maximum pooling over 3x3 positions with stride 2."""
+    """3x3 max pooling with stride 2."""
 
     def forward(self, inputs: Tensor) -> Tensor:
         return functional.max_pool2d(_pad(inputs, 3, 2, float("-inf")), 3, 2)

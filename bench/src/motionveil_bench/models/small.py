@@ -21,8 +21,7 @@ Convolution = Callable[[int, int, int], nn.Module]
 """(input channels, output channels, stride) -> a layer that keeps the size, but for the stride."""
 
 _STREAM_WIDTHS = (24, 48, 96)
-# With few steps in an epoch, running statistics with the usual momentum of 0.1 lag behind the weights, and tests go
-# wrong.
+# With short epochs, running statistics at the default momentum of 0.1 lag behind the weights and hurt evaluation.
 _norm2d = partial(nn.BatchNorm2d, momentum=0.3)
 _norm3d = partial(nn.BatchNorm3d, momentum=0.3)
 
@@ -69,7 +68,7 @@ def conv2plus1d(channels: int, width: int, stride: int) -> nn.Module:
 
 
 def _blocks(convolution: Convolution, *widths: int) -> list[nn.Module]:
-    """Return a residual block from each of these numbers of channels to the next; each halves the size."""
+    """Return a residual block for each consecutive pair of widths. Each halves the resolution."""
     return [_Residual(convolution, before, width) for before, width in pairwise(widths)]
 
 

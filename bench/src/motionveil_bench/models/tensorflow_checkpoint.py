@@ -21,7 +21,7 @@ from motionveil import WeightsError
 
 MAGIC = bytes.fromhex("57fb808b247547db")  # the last bytes of every table
 _FILES = re.compile(r"\.(index|meta|data-\d{5}-of-\d{5})$")
-# By TensorFlow's number (core/framework/types.proto). Tensors of other types, such as text, are left out.
+# Keyed by TensorFlow dtype (core/framework/types.proto). Tensors of other types, such as text, are left out.
 _TYPES = {1: "<f4", 2: "<f8", 3: "<i4", 9: "<i8", 19: "<f2"}
 
 Tensors = Iterator[tuple[str, npt.NDArray[Any]]]
@@ -29,7 +29,7 @@ Fields = dict[int, list[Any]]  # values of a protocol buffer by number: int, or 
 
 
 def find_table(path: Path) -> Path | None:
-    """Return the table of a TensorFlow checkpoint, which `path` names, or any of its files; None for anything else."""
+    """Return a TensorFlow checkpoint's table, given its name or any of its files; None if it is not one."""
     index = path.parent / (_FILES.sub("", path.name) + ".index")
     if index.is_file() or _FILES.search(path.name):
         return index
@@ -41,7 +41,7 @@ def find_table(path: Path) -> Path | None:
 
 
 def read_tensorflow(table: Path) -> dict[str, npt.NDArray[Any]]:
-    """Read tensors by name. Raises WeightsError if a file is missing or damaged, or holds what is not supported."""
+    """Read tensors by name. Raises WeightsError if a file is missing or damaged, or has unsupported content."""
     if not table.is_file():
         raise _missing(table)
     try:
@@ -51,12 +51,12 @@ def read_tensorflow(table: Path) -> dict[str, npt.NDArray[Any]]:
         return dict(_from_one_file(table, header, entries) if old else _from_shards(table, header, entries))
     except WeightsError:
         raise
-    except Exception as error:  # damage can be anywhere
+    except Exception as error:  # corrupt files can raise anything
         raise WeightsError(f"{table}, or a file beside it, is damaged; download the checkpoint again") from error
 
 
 def _from_shards(table: Path, header: Fields, entries: Iterator[tuple[str, Fields]]) -> Tensors:
-    """Read tensors that lie in files of their own."""
+    """Read tensors from separate shard files."""
     if _last(header, 2):
         raise WeightsError(
             f"{table} has its bytes in big-endian order, which is not supported; save it on another machine"
@@ -77,7 +77,7 @@ def _from_shards(table: Path, header: Fields, entries: Iterator[tuple[str, Field
         kind, shape = np.dtype(_TYPES[_last(entry, 1)]), _shape(_last(entry, 2, b""))
         shard, offset, size = (_last(entry, field) for field in (3, 4, 5))
         left -= size
-        # Before memory is taken: tensors lie in their file, and not upon each other.
+        # Before allocating, check that tensors fit in their file and do not overlap.
         if size != math.prod(shape) * kind.itemsize or offset + size > sizes[shard] or left < 0:
             raise ValueError(f"{name} does not fit into its file")
         data = np.fromfile(shards[shard], np.uint8, size, offset=offset)
@@ -86,7 +86,7 @@ def _from_shards(table: Path, header: Fields, entries: Iterator[tuple[str, Field
 
 
 def _from_one_file(table: Path, header: Fields, entries: Iterator[tuple[str, Fields]]) -> Tensors:
-    """Read tensors of float32 and float64, which are stored as they are; the rest was only counters."""
+    """Read the raw float32 and float64 tensors. Other types only hold counters."""
     shapes = {}
     for saved in map(_fields, _fields(_last(header, 1))[1]):
         name = _last(saved, 1).decode()
@@ -135,12 +135,12 @@ def _fields(message: bytes) -> Fields:
 
 
 def _last(fields: Fields, number: int, default: Any = 0) -> Any:
-    """Return a field that is there at most once: zeros are not stored."""
+    """Return a non-repeated field. Zero values are omitted on the wire."""
     return fields.get(number, [default])[-1]
 
 
 def _integers(data: bytes, count: int, place: int = 0) -> tuple[list[int], int]:
-    """Read `count` integers of variable length. Returns them and the position after them."""
+    """Read `count` varints. Returns them and the next offset."""
     found = []
     for _ in range(count):
         number = 0
@@ -162,7 +162,7 @@ def _read_table(table: bytes) -> Iterator[tuple[bytes, bytes]]:
     end = 0
     for _, handle in _read_block(table, start, size):
         (start, size), _ = _integers(handle, 2)
-        # Otherwise a small file could name one block again and again.
+        # Otherwise a small file could reference the same block many times.
         if start < end:
             raise ValueError("blocks out of order")
         end = start + size

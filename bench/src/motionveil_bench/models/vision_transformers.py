@@ -34,7 +34,7 @@ class _Block(nn.Module):
         self.ln_1 = nn.LayerNorm(channels, eps=1e-6)
         self.self_attention = nn.MultiheadAttention(channels, heads, batch_first=True)
         self.ln_2 = nn.LayerNorm(channels, eps=1e-6)
-        # torchvision has dropout, of 0, in the places 2 and 4.
+        # torchvision has no-op dropout layers at indices 2 and 4.
         self.mlp = nn.Sequential(
             nn.Linear(channels, 4 * channels), nn.GELU(), nn.Identity(), nn.Linear(4 * channels, channels)
         )
@@ -78,7 +78,7 @@ class VisionTransformer(nn.Module):
 
 
 _DEPTH = 16
-_CHANNELS = 96  # of the first block, and of every head
+_CHANNELS = 96  # width of the first block and of every head
 _SCALES = (1, 3, 14)  # blocks at which the number of heads doubles, and height and width of the queries halve
 _KEY_STRIDE = (
     8  # of the keys and values of the first block, in height and width; it halves where the queries' size does

@@ -59,8 +59,8 @@ def read_tensors(path: Path) -> dict[str, Tensor]:
     return read_checkpoint(path)
 
 
-# Variable of TF-slim -> suffix that distinguishes the two convolutions of a separable one, and our name. Others belong
-# to the training: counters, moving averages of weights, and the state of the optimiser.
+# TF-slim variable -> suffix that distinguishes the two convolutions of a separable one, and our name. The rest is
+# training state: counters, moving averages of weights, and the state of the optimiser.
 _VARIABLES = {
     "depthwise_weights": ("depthwise", "weight"),
     "pointwise_weights": ("layer", "weight"),
@@ -71,7 +71,7 @@ _VARIABLES = {
     "moving_mean": ("", "running_mean"),
     "moving_variance": ("", "running_var"),
 }
-# Beginnings of layer names whose alphabetical order is not the order of computation.
+# Layer name prefixes whose alphabetical order differs from execution order.
 _ORDER = (
     *("depthwise", "layer", "BatchNorm"),
     *("preact", "conv", "Conv", "block", "Mixed", "shortcut"),
@@ -110,7 +110,7 @@ def from_slim(
 
 
 def _place(layer: str) -> list[tuple[int, list[str | int]]]:
-    """Return a sort key: the order of computation, by the parts of the name, with numbers by value."""
+    """Return a natural sort key that puts layer names in execution order."""
     return [
         (
             next((place for place, word in enumerate(_ORDER) if part.startswith(word)), 0),

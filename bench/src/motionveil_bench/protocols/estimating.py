@@ -18,15 +18,15 @@ from ..training import Training, make_fabric
 from .running import Benchmark, Plan, Step
 
 _CLIPS, _CLIP = 8, 4  # number of clips that obfuscators are timed on, and of frames per clip
-_ENOUGH = 2.0  # seconds after which a measurement ends
+_ENOUGH = 2.0  # time limit per measurement, in seconds
 
 
 @dataclass(frozen=True)
 class TimeEstimate:
-    """Remaining work, and about how many seconds of one process it takes.
+    """Remaining work and its estimated single-process time in seconds.
 
-    Of trainings, all epochs and their validation are counted, although patience may end them earlier; reading frames
-    and evaluating test clips is not, nor are copies of learned obfuscators that are not trained yet.
+    Counts all training epochs and their validation, ignoring early stopping. Excludes frame loading, test evaluation,
+    and copies from learned obfuscators that are not trained yet.
     """
 
     plan: Plan
@@ -51,7 +51,7 @@ class TimeEstimate:
 
 
 def estimate(benchmark: Benchmark, on_step: Callable[[Step], None] = lambda step: None) -> TimeEstimate:
-    """Time some frames of each obfuscator and one step of each network. on_step: called with each progress."""
+    """Time some frames of each obfuscator and one step of each network. on_step: progress callback."""
     benchmark.read_sources(on_step)
     plan, experiment = benchmark.plan(), benchmark.experiment
     missing: dict[str, list[str]] = {}
@@ -113,7 +113,7 @@ def _seconds_of_copies(benchmark: Benchmark, obfuscator: str, sources: list[str]
     method = benchmark.preparation.method(obfuscator, sources[0])
 
     def per_frame(num_clips: int) -> tuple[float, float]:
-        """Seconds for each frame, and for all."""
+        """Seconds per frame, and in total."""
         begin, read = time.monotonic(), 0
 
         def first() -> Iterator[Clip]:
@@ -142,11 +142,11 @@ def _seconds_of_copies(benchmark: Benchmark, obfuscator: str, sources: list[str]
 def _seconds_of_inputs(module: nn.Module, network: Network, training: Training, small: int) -> tuple[float, float]:
     """The time to train on one clip or frame, and to evaluate one, on the training device.
 
-    Measured on single ones, so it is an upper bound where whole batches are faster. On a CPU, it is measured
-    on frames of `small` pixels, and extrapolated in proportion to their area.
+    Measured with batch size 1, so it is an upper bound where whole batches are faster. On a CPU, it is measured on
+    frames of `small` pixels, and extrapolated in proportion to their area.
     """
     fabric = make_fabric(training.precision)
-    module = fabric.setup(module.eval())  # batch norms take no single input in training mode
+    module = fabric.setup(module.eval())  # batch norm cannot train on a single input
     learns = training.train != "probe"
     size = small if fabric.device.type == "cpu" else network.size
     time_axis = (network.num_frames,) if network.level == "clip" else ()
@@ -167,13 +167,13 @@ def _seconds_of_inputs(module: nn.Module, network: Network, training: Training, 
     begin, found = time.monotonic(), [seconds()]
     while len(found) < 3 and time.monotonic() - begin < _ENOUGH:
         found.append(seconds())
-    # The shortest one, as other work on the machine can slow one down a hundredfold.
+    # Take the minimum: other load on the machine can slow a run a hundredfold.
     train_seconds, evaluation_seconds = (each * (network.size / size) ** 2 for each in min(found))
     return train_seconds, evaluation_seconds
 
 
 def _time(seconds: float) -> str:
-    """A duration in the largest unit of which there are two."""
+    """Format a duration in the largest unit that gives a value of at least 2."""
     for unit, length in (("days", 86400), ("h", 3600), ("min", 60)):
         if seconds > 2 * length:
             return f"about {math.ceil(seconds / length)} {unit}"

@@ -40,8 +40,8 @@ from .experiment import Experiment, TrainingRun
 class Evaluator:
     """Trains networks on the clips that an obfuscator produces, and measures them on test clips.
 
-    footage: of the dataset that networks are evaluated on. attributes: of that which attributes are learned from; may
-    be the same. work: folder for trained networks. Raises WeightsError if a file of weights is missing.
+    footage: the evaluation dataset. attributes: the dataset that attributes are learned from; may be the same. work:
+    folder for trained networks. Raises WeightsError if a weights file is missing.
     """
 
     def __init__(self, experiment: Experiment, footage: Footage, attributes: Footage, work: Path) -> None:
@@ -60,7 +60,7 @@ class Evaluator:
         self._data: dict[TrainingRun, str] = {}
         self._trunks: dict[str, Trunk] = {}
         for name, file in experiment.trained.items():
-            record = {"trained": load_learned(file).as_record()}  # fails early if it is no learned obfuscator
+            record = {"trained": load_learned(file).as_record()}  # fail early on an invalid checkpoint
             for preparation in (footage.preparation, attributes.preparation):
                 preparation.own[name] = LearnedObfuscation(record, Path(file))
 
@@ -69,17 +69,17 @@ class Evaluator:
         return self._digests.get(network) or hub_digest(network)
 
     def split(self, run: TrainingRun) -> Split:
-        """The split of a training."""
+        """The split for a training run."""
         return self._footage.split(run.task, run.fold)
 
     def instance(self, run: TrainingRun, test_obfuscator: str) -> Instance | None:
-        """The training of the obfuscator that a network is evaluated on; None if it is not a learned one."""
+        """The trained instance of the obfuscator that a network is evaluated on; None if it is not learned."""
         if test_obfuscator not in self.experiment.learned:
             return None
         return Instance(test_obfuscator, run.seed, run.fold if self.experiment.folds_of(run.task) else run.seed)
 
     def copy_name(self, run: TrainingRun, test_obfuscator: str) -> str:
-        """The name under which obfuscated copies are stored; learned obfuscators have one for each training."""
+        """The name under which obfuscated copies are stored; learned obfuscators have one per training run."""
         instance = self.instance(run, test_obfuscator)
         if instance is None:
             return test_obfuscator
@@ -90,7 +90,7 @@ class Evaluator:
     def evaluate(
         self, run: TrainingRun, test_obfuscator: str, protocol: str, report: Callable[[str], None]
     ) -> list[Row]:
-        """Train a network unless that is done, and evaluate it on the test clips."""
+        """Train a network if needed, and evaluate it on the test clips."""
         task, split = self._footage.dataset.tasks[run.task], self.split(run)
         training, instance = self.experiment.training_of(run.network), self.instance(run, run.obfuscator)
         if instance and self.experiment.is_with_obfuscator(run, protocol):
@@ -120,7 +120,7 @@ class Evaluator:
         ]  # fmt: skip
 
     def train(self, run: TrainingRun, report: Callable[[str], None]) -> tuple[nn.Module, Fitted]:
-        """Train a network unless that is done. Returns it with its best weights, and the history of its training."""
+        """Train a network if needed. Returns it with its best weights, and its training history."""
         training, (network, sampling) = self.experiment.training_of(run.network), self._input_of(run.network)
         task, split = self._footage.dataset.tasks[run.task], self.training_split(run)
         common = (task, network, sampling, (self._attributes if run.learn_from else self._footage).store)

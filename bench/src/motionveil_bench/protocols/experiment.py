@@ -32,7 +32,7 @@ Changed = TypeVar("Changed", bound=TypedSettings)
 
 @dataclass(frozen=True)
 class TrainingRun:
-    """One training: a network learns a task from clips under one obfuscator."""
+    """One training run: a network learns a task from clips under one obfuscator."""
 
     dataset: str
     task: str
@@ -40,7 +40,7 @@ class TrainingRun:
     obfuscator: str
     seed: int = 0
     fold: int = 0
-    learn_from: str = ""  # another dataset that these clips are from
+    learn_from: str = ""  # the source dataset, if different
 
 
 Work = tuple[TrainingRun, str, str]  # an evaluation: the training, the obfuscator, and the protocol
@@ -63,8 +63,8 @@ class SearchSettings(TypedSettings):
     action: str  # the network for actions
     attackers: Annotated[tuple[str, ...], Meta(min_length=1)]  # networks for the attribute; the strongest counts
     attribute: str = ""  # the task; may be empty if the dataset has only one besides the action
-    seed: CountOrNone = 0  # of trainings and proposals; also selects the fold
-    weight: Share = 0.5  # of privacy in `f_lambda`
+    seed: CountOrNone = 0  # for training and proposals; also selects the fold
+    weight: Share = 0.5  # privacy weight in `f_lambda`
     trials: Count = 12
     start: str = "secure"  # preset of the first trial; all trials use its networks and filler
 
@@ -73,15 +73,15 @@ class SearchSettings(TypedSettings):
 class Experiment:
     """The content of an experiment file. Raises OptionError for unknown names and invalid values."""
 
-    name: str  # of its results
+    name: str  # names the results
     dataset: str
     networks: Mapping[str, tuple[str, ...]]  # by task; `privacy` stands for all tasks except the action
-    seeds: int = 1  # their number; seed k uses fold k, modulo the number of folds
-    folds: tuple[int, ...] | Mapping[str, Sequence[int]] = ()  # if given, for all tasks or by task, each seed uses all
+    seeds: int = 1  # number of seeds; seed k uses fold k, modulo the number of folds
+    folds: tuple[int, ...] | Mapping[str, Sequence[int]] = ()  # global or per task; if set, each seed uses all
     obfuscators: tuple[str, ...] = (ORIGINAL,)  # evaluated by networks that were trained on original video ('frozen')
     retrained: tuple[str, ...] = ()  # also evaluated by networks that were trained on their output
     two_fold: tuple[TwoFold, ...] = ()
-    # Obfuscators of its own by name: learned ones to train, selective, from other programs, and files of learned ones.
+    # Custom obfuscators by name: learned (to be trained), selective, external, and learned checkpoints.
     learned: Mapping[str, Learning] = field(default_factory=dict)
     selective: Mapping[str, Obfuscation] = field(default_factory=dict)
     external: Mapping[str, External] = field(default_factory=dict)
@@ -90,7 +90,7 @@ class Experiment:
     search: SearchSettings | None = None
     training: Training = field(default_factory=Training)
     sampling: Sampling = field(default_factory=Sampling)
-    special: Mapping[str, Mapping[str, Mapping[str, Any]]] = field(default_factory=dict)  # exceptions by network
+    special: Mapping[str, Mapping[str, Mapping[str, Any]]] = field(default_factory=dict)  # per-network overrides
     substitutes: Mapping[str, str] = field(default_factory=dict)  # see `Obfuscation.with_substitutes`
     weights: Mapping[str, str] = field(default_factory=dict)  # files by network; others start from random weights
     title: str = ""
@@ -138,7 +138,7 @@ class Experiment:
         return used
 
     def every_obfuscator(self) -> tuple[str, ...]:
-        """The original, then all others without repetitions, those with the most work first."""
+        """The original, then each other obfuscator once, most work first."""
         attacked = (name for group in self.two_fold for name in group.obfuscators)
         return tuple(dict.fromkeys((ORIGINAL, *self.retrained, *attacked, *self.obfuscators)))
 
@@ -149,7 +149,7 @@ class Experiment:
         return named - {"", self.dataset}
 
     def only(self, obfuscators: Sequence[str]) -> Experiment:
-        """The same with these obfuscators only; unchanged if none are given."""
+        """A copy restricted to these obfuscators; unchanged if none are given."""
         if unknown := set(obfuscators) - set(self.every_obfuscator()):
             raise OptionError(f"{self.name} has no {min(unknown)}; it has {', '.join(self.every_obfuscator())}")
         if not obfuscators:
@@ -162,7 +162,7 @@ class Experiment:
         return replace(self, obfuscators=chosen(self.obfuscators), retrained=chosen(self.retrained), two_fold=two_fold)
 
     def for_tasks(self, tasks: Collection[str]) -> Experiment:
-        """The same for the tasks of a dataset, with `privacy` replaced by all tasks except the action.
+        """A copy for the tasks of a dataset, with `privacy` replaced by all tasks except the action.
 
         Raises OptionError if there are none, or if the dataset lacks a task.
         """
@@ -195,7 +195,7 @@ class Experiment:
         return Footage(dataset, preparation, FrameStore(preparation, memory=memory))
 
     def work(self, num_folds: Mapping[str, int]) -> tuple[Work, ...]:
-        """All evaluations without repetitions, by obfuscator that networks are trained on. num_folds: by task."""
+        """All unique evaluations, by training obfuscator. num_folds: by task."""
         found: dict[Work, None] = {}
 
         def add(seeds: int, run: TrainingRun, evaluations: Iterable[tuple[str, str]]) -> None:
@@ -223,7 +223,7 @@ class Experiment:
         return tuple(found)
 
     def _pairs(self, seeds: int, task: str, num_folds: int) -> list[tuple[int, int]]:
-        """(seed, fold) of all trainings of a task."""
+        """(seed, fold) of each training run for a task."""
         folds = self.folds_of(task)
         if not folds:
             return [(seed, seed % num_folds) for seed in range(seeds)]
@@ -246,7 +246,7 @@ class Experiment:
 
 
 def changed(settings: Changed, changes: Mapping[str, Any], where: str) -> Changed:
-    """The settings with some changes. Raises OptionError, with the place, for unknown settings and invalid values."""
+    """Apply overrides to settings. Raises OptionError, with the location, for unknown keys or invalid values."""
     check_names_of(changes, kinds_of(type(settings)), where)
     try:
         return replace(settings, **changes)

@@ -28,7 +28,7 @@ Folds = tuple[Annotated[int, Meta(ge=0, lt=1000)], ...]
 
 @dataclass(frozen=True)
 class _File(TypedSettings):
-    """The settings in a file. learning: of all learned obfuscators. training: may contain tables for some networks."""
+    """The file schema. learning: shared by all learned obfuscators. training: may have per-network tables."""
 
     dataset: str
     tasks: Mapping[str, tuple[str, ...]]
@@ -59,13 +59,12 @@ def read_experiment(
     """Read an experiment from a TOML file.
 
     Args:
-        dataset: Used instead of the dataset in the file.
-        templates: Used instead of the templates in the file.
-        pretrained: Use published weights for all networks that have some and no file of their own, even if the file
-            does not.
+        dataset: Overrides the dataset in the file.
+        templates: Overrides the templates in the file.
+        pretrained: Force published weights, where available, for networks without their own weights file.
 
     Raises:
-        InputError: If the file is missing or no TOML.
+        InputError: If the file is missing or not valid TOML.
         OptionError: For unknown settings and invalid values.
         TemplateError: If the templates cannot be read.
     """

@@ -25,7 +25,7 @@ _SHORT: Mapping[str, Any] = dict.fromkeys(
 
 
 def rehearsed(experiment: Experiment) -> Experiment:
-    """The same experiment with a few clips of the first fold, one epoch and small frames. Its results mean nothing.
+    """The same experiment with a few clips of the first fold, one epoch and small frames. Its results are meaningless.
 
     All networks are still trained on original video and evaluate every obfuscation, and for each task, one is trained
     on every obfuscation. Networks of obfuscators that need weights are replaced by the embedded encoder and DIS.
@@ -35,7 +35,7 @@ def rehearsed(experiment: Experiment) -> Experiment:
         for network, own in experiment.special.items()
     }
     for network in experiment.every_network():
-        if network.startswith(HUB):  # these require one size
+        if network.startswith(HUB):  # fixed input size
             size = experiment.sampling_of(network).applied_to(get_network(network)).size
             special.setdefault(network, {}).setdefault("sampling", {})["size"] = size
     return replace(
@@ -70,7 +70,7 @@ class Miniature(AnnotatedDataset):
         return self._dataset.tasks.values()
 
     def _check(self) -> None:
-        """Nothing: classes are missing on purpose, and the complete dataset was checked."""
+        """No-op: classes are missing on purpose, and the complete dataset was checked."""
 
     def _read(self) -> Iterable[Record]:
         splits = [self._split(task, 0) for task in self.tasks]

@@ -28,7 +28,7 @@ from .evaluator import Evaluator
 from .experiment import Experiment, TrainingRun
 from .running import Places, Step
 
-VERSION = 1  # increase this if the same search would propose or find something else
+VERSION = 1  # bump this when a change affects proposals or results
 FOUND = "searched"
 HIDEABLE = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg", "other_person")
 RANGES: Mapping[str, tuple[float, float, float]] = {
@@ -50,7 +50,7 @@ def start_parameters(preset: Preset) -> dict[str, Any]:
         "width": round(coverage.thresholds[1] - coverage.thresholds[0], 6),
         "margin": coverage.margin,
         "hold": coverage.hold,
-        "grain": filling.get("grain", 6.0),  # what depends on the size of the frame is 6 at a short side of 240
+        "grain": filling.get("grain", 6.0),  # the automatic grain is 6 at a short side of 240
         "statistics": filling.get("statistics", "wide"),
     }
     for name, (least, greatest, _) in RANGES.items():
@@ -106,7 +106,7 @@ def dominates(one: Trial, other: Trial) -> bool:
 
 
 def best_trial(trials: Sequence[Trial]) -> Trial:
-    """The trial with the highest objective; the first of several."""
+    """The trial with the highest objective; ties go to the first."""
     return max(trials, key=lambda trial: trial.objective)
 
 
@@ -173,7 +173,7 @@ class Search:
         self.preparation.sources = tuple(sorted({record.source for record in clips}))
 
     def runs(self, obfuscator: str) -> tuple[TrainingRun, ...]:
-        """The trainings of a trial: the action first, then each attacker."""
+        """The training runs of a trial: the action first, then each attacker."""
         seed, name = self.settings.seed, self.experiment.dataset
         return tuple(
             TrainingRun(name, task, network, obfuscator, seed, seed % self._dataset.num_folds(task))
@@ -234,7 +234,7 @@ class Search:
         decided = len(study.get_trials(deepcopy=False, states=(states.COMPLETE, states.PRUNED)))
         if not decided and not study.get_trials(deepcopy=False, states=(states.WAITING,)):
             study.enqueue_trial(self._start)
-        # A new sampler for each trial, since the state of a continuing one would have to be stored too.
+        # Use a fresh sampler per trial, so that there is no sampler state to store.
         seed = int(np.random.SeedSequence([self.settings.seed, decided]).generate_state(1)[0])
         study.sampler = self._optuna.samplers.TPESampler(seed=seed, n_startup_trials=4)
         trial = study.ask({
@@ -268,7 +268,7 @@ class Search:
         return action, dict(zip(self.settings.attackers, attackers, strict=True))
 
     def _write(self, trials: Sequence[Trial], key: str) -> None:
-        """Write all trials as lines of JSON."""
+        """Write all trials as JSON Lines."""
         common = {
             "search": key, "experiment": self.experiment.name, "dataset": self.experiment.dataset,
             "attribute": self.attribute, "seed": self.settings.seed, "weight": self.settings.weight,

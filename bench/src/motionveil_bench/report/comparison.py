@@ -1,4 +1,4 @@
-"""Tables that compare obfuscators, networks and attackers, published results, and the origin of the figures."""
+"""Tables that compare obfuscators, networks and attackers, published results, and provenance."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
@@ -90,7 +90,7 @@ def attacker_table(study: Study, attribute: Attribute) -> Table:
 
 
 def values_of_classes(rows: Iterable[Row]) -> dict[str, Estimate]:
-    """Value and prior of each class of a task with several labels, averaged over rows, weighted by their clips."""
+    """Value and prior of each class of a multi-label task, averaged over rows, weighted by their clips."""
     found: dict[str, list[tuple[float, float, int]]] = {}
     for row in rows:
         classes = row.detail.get("classes")
@@ -265,7 +265,7 @@ def provenance_table(study: Study) -> Table:
 
 
 def pooled_csv(study: Study) -> str:
-    """CSV with one pooled figure per line, as fractions in [0, 1]."""
+    """CSV with one pooled result per line, as fractions in [0, 1]."""
     lines: list[dict[str, Any]] = []
     for key in dict.fromkeys((row.dataset, row.task, row.obfuscator, row.protocol) for row in study.accuracies):
         dataset, task, obfuscator, protocol = key

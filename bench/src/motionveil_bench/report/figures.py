@@ -40,7 +40,7 @@ Bars = Sequence[tuple[str, str, Sequence[Estimate | None]]]  # label, colour, an
 class Chart:
     """One figure."""
 
-    name: str  # of its files
+    name: str  # file name stem
     title: str
     caption: str
     panels: Sequence[tuple[str, Plot]]  # titles, and functions that draw onto axes
@@ -66,14 +66,14 @@ def draw(chart: Chart) -> dict[str, bytes]:
             axes.set_axis_off()
         if images := [image for axes in grid.flat for image in axes.images]:
             figure.colorbar(images[0], ax=list(grid.flat), shrink=0.6, aspect=30, label="share of the true class (%)")
-        # Dots are numbered: those of all panels stand in that order.
+        # Sort the shared legend by dot number.
         labels = sorted(shown, key=lambda label: label.partition("  ")[0].rjust(3) if label[0].isdigit() else "~")
         figure.legend(
             [shown[label] for label in labels], labels, loc="upper center", bbox_to_anchor=(0.5, 0),
             ncols=max(1, min(4, int(17 * width / (max(map(len, labels), default=0) + 9)))),
             handlelength=2.4, columnspacing=1.4, markerscale=0.75,
         )  # fmt: skip
-        figure.draw_without_rendering()  # laid out once for all formats, which takes longer than drawing
+        figure.draw_without_rendering()  # layout is slower than drawing, so do it once for all formats
         figure.set_layout_engine("none")
         for kind in FORMATS:
             file = io.BytesIO()
@@ -130,7 +130,7 @@ def bars_chart(study: Study, protocol: str, kind: str) -> Chart:
     """Action and privacy by obfuscator.
 
     kind: 'figure_5': with a single template replaced; 'figure_8': with noise that moves with the scene, each followed
-    by the same with noise that is new in every frame.
+    by the same with i.i.d. noise.
     """
     names = [ORIGINAL, *dict.fromkeys(row.obfuscator for row in study.rows if row.obfuscator.startswith(TEMPLATE))]
     if kind == "figure_8":
@@ -190,7 +190,7 @@ def weights_chart(study: Study, protocol: str, published: Published) -> Chart:
     return Chart(f"figure_7_{protocol}", *text, plots)
 
 
-Dots = dict[str, tuple[Estimate, Estimate]]  # what attackers learn, and how much of the actions is kept, by label
+Dots = dict[str, tuple[Estimate, Estimate]]  # (attacker score, action score) by label
 
 
 def _plot_dots(
@@ -255,8 +255,8 @@ def tradeoff_chart(study: Study, protocol: str, published: Published) -> Chart:
 def two_fold_chart(study: Study, published: Published) -> Chart:
     """Action against the strongest unseen attacker.
 
-    An attribute has two panels if some obfuscators met more attackers than others: those that met the most, evaluated
-    by all of these, and all obfuscators, evaluated by the same attackers.
+    An attribute has two panels if some obfuscators faced more attackers than others: those that faced the most,
+    evaluated by all of these, and all obfuscators, evaluated by the same attackers.
     """
     panels = []
     every = [found for found in two_folds(study) if found.attackers]
@@ -271,7 +271,7 @@ def two_fold_chart(study: Study, published: Published) -> Chart:
             }
             if dots:
                 who = recognisers[0].name if len(recognisers) == 1 else f"strongest of {len(recognisers)}"
-                # From the obfuscator with the most trainings; with fewer clips, the prior may differ.
+                # From the obfuscator with the most runs; with fewer clips, the prior may differ.
                 prior = max((group.mean for group in groups.values()), key=lambda estimate: estimate.num_clips).prior
                 panels.append((f"{found.attribute.title}, {who}", dots, printed, prior, dict[str, float]()))
                 printed = []
@@ -374,7 +374,7 @@ def learning_charts(trainings: Sequence[Learned]) -> list[Chart]:
 
 
 def _plot_training(what: str, trainings: Sequence[Learned], axes: Axes) -> None:
-    """One figure by round, of the first training in colour, of all others in grey."""
+    """Plot one metric by round: the first run in colour, the others in grey."""
     first = trainings[0]
     is_attack = what == "attackers (%)"
     for each in first.rounds:
@@ -398,7 +398,7 @@ def _plot_training(what: str, trainings: Sequence[Learned], axes: Axes) -> None:
             if shown.empty:
                 note = "trained without attackers"
                 axes.text(0.5, 0.5, note, ha="center", transform=axes.transAxes, color="#777777")
-        axes.plot(shown, marker=".", markersize=2, **style)  # with markers, so that a training of one round is visible
+        axes.plot(shown, marker=".", markersize=2, **style)  # markers keep a single-round run visible
     phase = {"action (%)": "use", "attackers (%)": "attack"}.get(what)
     for why, (label, marker, colour, fill) in _ENDS.items():
         ended = [each.round for each in first.rounds if any((p.name, p.stopped) == (phase, why) for p in each.phases)]

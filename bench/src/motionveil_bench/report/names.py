@@ -10,13 +10,13 @@ from ..copies.obfuscations import GAIT, ORIGINAL, PERSON_REMOVED, SCENE_ALONE, S
 from ..settings import ASSETS
 
 Role = Literal["original", "baseline", "learned", "ours", "reference"]
-IID = "_iid"  # ends the names of obfuscators with noise that is new in every frame
-FLOORS = {PERSON_REMOVED: "person removed", SCENE_ALONE: "scene alone"}  # what is recognised without the people
+IID = "_iid"  # name suffix for obfuscators with i.i.d. noise
+FLOORS = {PERSON_REMOVED: "person removed", SCENE_ALONE: "scene alone"}  # baselines without the people
 OBFUSCATORS, LEARNED, DATASETS, NETWORKS = (
     tomllib.loads((ASSETS / "names.toml").read_text("utf-8"))[key]
     for key in ("obfuscators", "learned", "datasets", "networks")
 )
-_COUNTED = {"kbeam": "K", "entropy": "M", "elr": "s"}  # meaning of the number behind a learned method's name
+_COUNTED = {"kbeam": "K", "entropy": "M", "elr": "s"}  # meaning of a learned method's numeric suffix
 HEADINGS: dict[Role, str] = {
     "original": "",
     "baseline": "Baselines and other methods",
@@ -28,9 +28,9 @@ TEXTS: dict[str, Any] = tomllib.loads((ASSETS / "report.toml").read_text("utf-8"
 
 
 def titled(kind: str, *, protocol: str = "", **words: object) -> tuple[str, str]:
-    """Title and caption of a kind of table or figure, from `report.toml`, with these words.
+    """Title and caption for a kind of table or figure, from `report.toml`, formatted with these values.
 
-    Sentences there that are named like a word are added if that is true.
+    An optional sentence is added if the value of the same name is truthy.
     """
     texts, words = TEXTS[kind], {"protocol": TEXTS["protocols"].get(protocol), **words}
     caption = " ".join([texts["caption"], *(texts[name] for name, word in words.items() if name in texts and word)])
@@ -84,13 +84,13 @@ def obfuscator_order(name: str) -> tuple[int, int, int, str]:
 
 
 def listed(items: Iterable[str], joint: str = ", ", most: int = 6) -> str:
-    """Names for a sentence; those beyond `most` are only counted."""
+    """Join names for use in a sentence, summarising any beyond `most` as a count."""
     found = list(items)
     rest = len(found) - most
     return joint.join(found[:most]) + (f"{joint}and {rest} more" if rest > 0 else "")
 
 
-# Blue is good when high, red when low, as in the paper; colours of Okabe and Ito, which colour-blind people tell apart.
+# Blue: higher is better; red: lower is better, as in the paper. Uses the colour-blind-safe Okabe-Ito palette.
 ACTION, PRIVACY = "#0072B2", "#D55E00"
 _ROLE_STYLES = {
     "original": ("#000000", "p"),

@@ -1,7 +1,7 @@
 """Pooled results: folds are pooled, seeds and networks averaged, and intervals derived from the numbers of test clips.
 
-An interval covers 95 %, and describes the variation between samples of test clips. It does not describe the variation
-between trainings, people or cameras.
+Intervals are 95% confidence intervals for test clip sampling. They do not capture variation between training runs,
+people or cameras.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -18,20 +18,20 @@ from ..records import Row
 
 Item = TypeVar("Item")
 Key = TypeVar("Key", bound=Hashable)
-_Z = 1.959964  # half width, in standard deviations, of the central 95 % of a normal distribution
+_Z = 1.959964  # z-score for a two-sided 95% interval
 
 
 @dataclass(frozen=True)
 class Estimate:
-    """A pooled figure.
+    """A pooled metric.
 
-    trainings: the figure by seed and fold. outcomes: how often each test clip was recognised, in [0, 1], by fold and
+    trainings: the value by seed and fold. outcomes: how often each test clip was recognised, in [0, 1], by fold and
     hash of its clips; empty if unknown.
     """
 
     value: float  # in [0, 1]; differences in [-1, 1]
     interval: Interval | None = None  # 95 %; None if unknown
-    prior: float | None = None  # the same figure for a predictor that knows only the class frequencies
+    prior: float | None = None  # the class-prior baseline
     num_clips: float = 0  # number of different test clips (a lower bound if folds overlap)
     counted: bool = True  # whether it is a fraction of these clips, or a mean of such fractions
     trainings: Mapping[tuple[int, int], float] = field(default_factory=dict, compare=False, repr=False)
@@ -39,7 +39,7 @@ class Estimate:
 
     @property
     def extremes(self) -> Interval | None:
-        """The minimum and maximum over several trainings; None for a single one."""
+        """The minimum and maximum over training runs; None for a single one."""
         return (min(self.trainings.values()), max(self.trainings.values())) if len(self.trainings) > 1 else None
 
 
@@ -55,7 +55,7 @@ def wilson(value: float, count: float) -> Interval:
 
 
 def grouped(items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
-    """Items by what they have in common, in order of appearance."""
+    """Group items by key, in order of appearance."""
     found: dict[Key, list[Item]] = {}
     for item in items:
         found.setdefault(key(item), []).append(item)
@@ -144,11 +144,11 @@ def average(estimates: Iterable[Estimate]) -> Estimate | None:
 
 
 def difference(one: Estimate | None, other: Estimate | None) -> Estimate | None:
-    """The difference of two figures; None if either is unknown.
+    """The difference of two estimates; None if either is unknown.
 
-    If results per clip are known for the same clips, the interval is that of the paired differences, by bootstrap.
-    Otherwise, or if no clip differs, the figures are treated as independent, which gives a wider interval than
-    necessary if they are positively correlated.
+    If results per clip are known for the same clips, the interval is a paired bootstrap. Otherwise, or if no clip
+    differs, the estimates are treated as independent, which gives a wider interval than necessary if they are
+    positively correlated.
     """
     if one is None or other is None:
         return None
@@ -161,7 +161,7 @@ def difference(one: Estimate | None, other: Estimate | None) -> Estimate | None:
 
 
 def tradeoff(action: Estimate | None, privacy: Estimate | None) -> Estimate | None:
-    """f_0.5 of two figures, treated as independent; None if either is unknown."""
+    """f_0.5 of two estimates, treated as independent; None if either is unknown."""
     if action is None or privacy is None:
         return None
     return _combined(f_lambda(action.value, privacy.value), (0.5, action), (-0.5, privacy))

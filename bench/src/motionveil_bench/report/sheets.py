@@ -1,7 +1,7 @@
-"""Pictures for people: what obfuscations look like, what flow they leave, and where each template is found.
+"""Contact sheets that show obfuscated frames, their optical flow, and template matches.
 
-Videos are (T, H, W, 3) uint8 RGB, all of one length and size, the original first. The sheets show the original: keep
-them as safe.
+Videos are (T, H, W, 3) uint8 RGB, all of one length and size, the original first. The sheets show the original, so they
+are just as sensitive.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -44,7 +44,7 @@ def video_sheets(
         substitutes: See `Obfuscation.with_substitutes`.
         dataset: See `Obfuscation.for_dataset`.
         learned: Files of learned obfuscators by name, to be shown as well.
-        height: The maximum; larger videos are downsampled.
+        height: Maximum height; larger videos are downsampled.
     """
     files = learned or {}
     clips = _beginning(source, num_frames, height)
@@ -139,6 +139,6 @@ def _side_by_side(columns: Sequence[Sequence[tuple[str, UInt8Array]]]) -> UInt8A
 
 
 def _title(name: str) -> str:
-    """The title in characters that the font has."""
+    """The title, limited to characters that the font supports."""
     text = obfuscator_name(name).translate(str.maketrans("×κσ", "xks"))
     return text.encode("ascii", "replace").decode()

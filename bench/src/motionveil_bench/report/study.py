@@ -12,7 +12,7 @@ from .names import DATASETS, NETWORKS, obfuscator_order
 from .pooling import Estimate, average, difference, pool
 
 TWO_FOLD = "two_fold"
-METRICS = ("top1", "cmap")  # a task is shown by the first of these that it has
+METRICS = ("top1", "cmap")  # in order of preference
 
 
 class Recogniser(NamedTuple):
@@ -47,12 +47,12 @@ class Attribute(NamedTuple):
 
     @property
     def slug(self) -> str:
-        """For names of files."""
+        """For use in file names."""
         return "_".join(filter(None, (self.dataset, self.task)))
 
 
 class Study:
-    """Result rows; later rows replace earlier ones that they repeat.
+    """Result rows; later duplicates replace earlier ones.
 
     Rows of `original` count for every protocol, since frozen and retrained are the same for it. Raises InputError if
     there are no rows, or impossible ones.
@@ -115,7 +115,7 @@ class Study:
 
     @cached_property
     def hidden(self) -> tuple[Attribute, ...]:
-        """Those of `compared_attributes` that are tasks, and not only datasets without one."""
+        """`compared_attributes` without the placeholders for action-only datasets."""
         return tuple(attribute for attribute in self.compared_attributes if attribute.task)
 
     def cell(self, dataset: str, task: str, obfuscator: str, protocol: str) -> dict[Recogniser, list[Row]]:
@@ -126,7 +126,7 @@ class Study:
         return {each: found[each] for each in sorted(found, key=lambda each: each.order)}
 
     def estimates(self, dataset: str, task: str, obfuscator: str, protocol: str) -> dict[Recogniser, Estimate]:
-        """Pooled results by network. Of rows that differ only in configuration, the last counts."""
+        """Pooled results by network. If rows differ only in configuration, the last wins."""
         key = (dataset, task, obfuscator, protocol)
         if key not in self._estimates:
             self._estimates[key] = {
@@ -136,11 +136,11 @@ class Study:
         return self._estimates[key]
 
     def action(self, dataset: str, obfuscator: str, protocol: str) -> Estimate | None:
-        """Action accuracy, averaged over networks for clips, as in the paper (over all if there are none)."""
+        """Action accuracy, averaged over clip networks, as in the paper (over all if there are none)."""
         return self._mean("clip", dataset, ACTION, obfuscator, protocol)
 
     def privacy(self, attribute: Attribute, obfuscator: str, protocol: str) -> Estimate | None:
-        """Accuracy on an attribute, averaged over networks for single frames, as in the paper (or over all)."""
+        """Accuracy on an attribute, averaged over frame networks, as in the paper (or over all)."""
         return self._mean("frame", attribute.dataset, attribute.task, obfuscator, protocol)
 
     def _mean(self, level: str, *key: str) -> Estimate | None:
@@ -149,7 +149,7 @@ class Study:
         return average(chosen or found.values())
 
     def strongest(self, attribute: Attribute, obfuscator: str, protocol: str) -> tuple[Recogniser, Estimate] | None:
-        """The attacker with the highest pooled figure, over networks and levels."""
+        """The attacker with the highest pooled score, over networks and levels."""
         found = self.estimates(attribute.dataset, attribute.task, obfuscator, protocol)
         return max(found.items(), key=lambda item: item[1].value, default=None)
 
@@ -159,7 +159,7 @@ class Study:
         return difference(one and one[1], other and other[1])
 
     def prior(self, attribute: Attribute) -> float | None:
-        """The accuracy on an attribute of a predictor that knows only class frequencies, over all rows."""
+        """The class-prior baseline accuracy for an attribute, over all rows."""
         rows = [row for row in self.accuracies if (row.dataset, row.task) == attribute[:2]]
         return pool(rows).prior if rows else None
 

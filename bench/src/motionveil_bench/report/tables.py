@@ -1,4 +1,4 @@
-"""Tables: cells as text, and the formats that they are written in."""
+"""Text tables and their output formats."""
 
 import html
 from collections.abc import Callable, Collection, Mapping
@@ -13,7 +13,7 @@ from .pooling import Estimate
 
 EMPTY = "–"
 Line = dict[tuple[str, str], str]
-"""One row of a table: text by column, which is (heading of its group, its own), or (its own, "") without a group.
+"""One table row: text keyed by (group heading, column heading), or (column heading, "") if ungrouped.
 
 The first line of a text is the value, `**like this**` if it is the best of its column and `__like this__` if it is the
 second best; others are shown smaller.
@@ -23,7 +23,7 @@ NAME = ("Obfuscator", "")
 
 @dataclass(frozen=True)
 class Table:
-    """One table. name: that of its file. cells: text as in `Line`, the first column with the names of the rows."""
+    """One table. name: its file name. cells: text as in `Line`, with row names in the first column."""
 
     name: str
     title: str
@@ -140,12 +140,12 @@ def points(estimate: Estimate | None) -> str:
 
 
 def ratio(estimate: Estimate | None, *, interval: bool = True, sign: bool = False) -> str:
-    """A figure in [0, 1] with two decimals."""
+    """A value in [0, 1] with two decimals."""
     return _cell(estimate, "{:+.2f}" if sign else "{:.2f}", 1, interval)
 
 
 def plain(value: float | None, pattern: str = "{:.1f}", scale: float = 100) -> str:
-    """A bare number, with a proper minus sign, and none before a zero; a dash if there is none."""
+    """Format a number with a true minus sign and no negative zero; a dash if it is missing."""
     if value is None:
         return EMPTY
     text = pattern.format(value * scale)
@@ -164,7 +164,7 @@ def _cell(estimate: Estimate | None, pattern: str, scale: float, interval: bool,
 def ranked(
     cells: Mapping[Any, str], values: Mapping[Any, Estimate | None], compared: Collection[Any], *, lowest: bool = False
 ) -> dict[Any, str]:
-    """A column with the best and second best of the `compared` rows marked; those that read the same, alike."""
+    """Mark the best and second best of a column's `compared` rows. Values that print the same are tied."""
     known = [key for key in compared if values[key] is not None]
     known.sort(key=lambda key: values[key].value, reverse=not lowest)  # type: ignore[union-attr]
     order = list(dict.fromkeys(cells[key].split("\n")[0] for key in known))

@@ -2,7 +2,7 @@
 output.
 
 The strongest of ten attackers is stronger than the strongest of one. Results therefore refer to a set of attackers that
-all ran on the same trainings: all that an obfuscator met, or those that evaluated every obfuscator.
+all ran on the same seeds and folds: either all that an obfuscator faced, or those common to every obfuscator.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -24,7 +24,7 @@ RowsByNetwork = Mapping[Recogniser, Mapping[tuple[int, int], Row]]  # by network
 class Group:
     """Networks that evaluated an obfuscator, all on the same trainings (`places`: their seeds and folds).
 
-    estimates: the result by network, in display order. strongest: the network with the highest result, and that.
+    estimates: the result by network, in display order. strongest: the best network and its result.
     """
 
     def __init__(self, rows: Mapping[Recogniser, Sequence[Row]], places: Sequence[tuple[int, int]]) -> None:
@@ -35,14 +35,14 @@ class Group:
 
     @property
     def trained_on(self) -> str:
-        """How a network that recognises actions was trained."""
+        """How an action network was trained."""
         first = next(iter(self._rows.values()))[0]
         if first.obfuscator == ORIGINAL:
             return "on the original"
         return "with the obfuscator" if "utility" in first.configuration else "retrained"
 
     def classes(self) -> dict[str, tuple[Recogniser, Estimate]]:
-        """For each class of a task with several labels, the attacker that recognises it best, and its result."""
+        """For each class of a multi-label task, the attacker that recognises it best, and its result."""
         found: dict[str, tuple[Recogniser, Estimate]] = {}
         for recogniser, rows in self._rows.items():
             for name, estimate in values_of_classes(rows).items():
@@ -54,13 +54,13 @@ class Group:
 class TwoFoldResults:
     """All rows of the two-fold evaluation of one attribute of one dataset, with those of the actions.
 
-    The original counts under any protocol, since networks that are trained on it meet no obfuscator.
+    The original counts under any protocol, since networks trained on it never see an obfuscator.
 
     Attributes:
         names: The obfuscators, in display order; empty if there was no such evaluation.
-        groups: All attackers that each obfuscator met, on the trainings with all of them (or else with most).
-        common: The attackers by which most obfuscators can be compared (all of them, if possible), on most trainings.
-        most: The largest set of attackers that any obfuscator but the original met.
+        groups: All attackers of each obfuscator, on the runs that include all (or else most) of them.
+        common: The attackers by which most obfuscators can be compared (all of them, if possible), on the most runs.
+        most: The largest set of attackers that any obfuscator but the original faced.
     """
 
     def __init__(self, study: Study, attribute: Attribute) -> None:
@@ -76,7 +76,7 @@ class TwoFoldResults:
         self.most = max(met, key=len, default=())
 
     def by(self, name: str, recognisers: Collection[Recogniser]) -> Group | None:
-        """These attackers of an obfuscator, on the trainings on which all of them ran; None if there are none."""
+        """These attackers of an obfuscator, on the runs they share; None if there are none."""
         return _group(self.attackers.get(name, {}), recognisers)
 
     def action(self, name: str) -> Group | None:
@@ -92,7 +92,7 @@ def two_folds(study: Study) -> list[TwoFoldResults]:
 
 
 def _group(cell: RowsByNetwork, recognisers: Collection[Recogniser]) -> Group | None:
-    """Given networks on all trainings on which all of them ran; None if there are none."""
+    """Group networks on the runs they share; None if there are none."""
     if not recognisers or not set(recognisers) <= set(cell):
         return None
     places = sorted(set.intersection(*(set(cell[each]) for each in recognisers)))
@@ -101,7 +101,7 @@ def _group(cell: RowsByNetwork, recognisers: Collection[Recogniser]) -> Group | 
 
 
 def _largest_group(cell: RowsByNetwork) -> Group | None:
-    """The largest set of networks that ran on the same trainings; None if there are no rows."""
+    """The largest set of networks that ran on the same seeds and folds; None if there are no rows."""
     places = dict.fromkeys(place for rows in cell.values() for place in rows)
     sets = dict.fromkeys(tuple(each for each in cell if place in cell[each]) for place in places)
     groups = filter(None, (_group(cell, each) for each in sets))
@@ -109,7 +109,7 @@ def _largest_group(cell: RowsByNetwork) -> Group | None:
 
 
 def _common(cells: Mapping[str, RowsByNetwork]) -> tuple[Recogniser, ...]:
-    """The networks that evaluated most obfuscators in common, and of these, those on most trainings.
+    """The networks common to the most obfuscators, with ties broken by number of runs.
 
     None if several obfuscators have no network in common.
     """
@@ -129,14 +129,14 @@ def _cells(study: Study, dataset: str, task: str) -> dict[str, RowsByNetwork]:
     elsewhere = any(row.configuration.get("learn_from") for row in two_fold)
     original = [r for r in every if r.obfuscator == ORIGINAL and r.protocol != TWO_FOLD and not elsewhere]
     found: dict[str, dict[Recogniser, dict[tuple[int, int], Row]]] = {}
-    for row in (*original, *two_fold):  # if several protocols have the same training, the last one counts
+    for row in (*original, *two_fold):  # if protocols share a run, the last wins
         if (recogniser := Recogniser(row.network, row.level)) in others and row.obfuscator in study.obfuscators:
             found.setdefault(row.obfuscator, {}).setdefault(recogniser, {})[row.seed, row.fold] = row
     return {name: dict(sorted(cell.items(), key=lambda item: item[0].order)) for name, cell in found.items()}
 
 
 def two_fold_tables(study: Study, published: Published) -> list[Table]:
-    """For each attribute: the obfuscators; each of several labels; every attacker on every obfuscator."""
+    """Tables for each attribute: by obfuscator, by label (if multi-label), and attacker by obfuscator."""
     tables = []
     for found in two_folds(study):
         tables.append(_obfuscators(found, published))
@@ -188,7 +188,7 @@ def _size(group: Group) -> str:
 
 
 def _classes(found: TwoFoldResults) -> Table:
-    """Attributes with several labels, each label separately."""
+    """Per-label results for multi-label attributes."""
 
     def shown(attacker: tuple[Recogniser, Estimate]) -> str:
         recogniser, best = attacker
@@ -223,7 +223,7 @@ def _networks(found: TwoFoldResults) -> Table:
 
 
 def two_fold_csv(study: Study) -> str:
-    """CSV with one figure of the obfuscator tables per line, as fractions in [0, 1]."""
+    """CSV with one value from the obfuscator tables per line, as fractions in [0, 1]."""
     lines: list[dict[str, Any]] = []
     for found in two_folds(study):
         for name in found.names:

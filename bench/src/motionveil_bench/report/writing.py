@@ -46,7 +46,7 @@ class Part(NamedTuple):
 
 
 class Report(NamedTuple):
-    """The content of a report. csv: text by name of the file."""
+    """The content of a report. csv: text by file name."""
 
     parts: Sequence[Part]
     cautions: Sequence[str]
@@ -61,7 +61,7 @@ does not replace, unless they were modified.
 
 
 def read_trainings(folder: Path) -> list[Learned]:
-    """All finished trainings of learned methods below a folder, in display order.
+    """All finished training runs of learned methods below a folder, in display order.
 
     Raises InputError if there are none, WeightsError if one is damaged.
     """
@@ -118,7 +118,7 @@ def write_report(
     sheets: Sequence[Sheet] = (),
     trainings: Sequence[Learned] = (),
 ) -> list[Path]:
-    """Write all tables and figures into a folder, completely or not at all. Returns the files, the page first.
+    """Write all tables and figures to a folder, all or nothing. Returns the files, the page first.
 
     Writes report.html (self-contained), report.md, report.tex, tables/*.tex, figures/*.pdf and .png, pooled.csv,
     two_fold.csv if there are such results, and SHA256SUMS. Outdated files of an earlier report are removed.
@@ -140,7 +140,7 @@ def write_report(
     contents[WRITTEN] = "".join(sums).encode()
     outdated = [path for path in _unchanged(folder) if path.relative_to(folder).as_posix() not in contents]
     try:
-        with ExitStack() as stack:  # all files appear at its end, the page last
+        with ExitStack() as stack:  # files are moved into place on exit, the page last
             for name, data in contents.items():
                 stack.enter_context(replacing(folder / name)).write_bytes(data)
     except OSError as error:
@@ -169,7 +169,7 @@ def _unchanged(folder: Path) -> list[Path]:
 
 def _contents(report: Report) -> dict[str, bytes]:
     """All files by name."""
-    figures, images = dict[str, bytes](), dict[str, tuple[str, int]]()  # address within the page, and width in pixels
+    figures, images = dict[str, bytes](), dict[str, tuple[str, int]]()  # data URL, and width in pixels
     for part in report.parts:
         for chart in part.charts:
             files = draw(chart)

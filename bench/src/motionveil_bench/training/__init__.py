@@ -1,4 +1,4 @@
-"""One loop that trains all networks, and one that evaluates them."""
+"""The training and evaluation loops, shared by all networks."""
 
 from .fitting import Fitted, TrainingProgress, fit
 from .history import is_finished, load_trained

@@ -1,4 +1,4 @@
-"""The files of a training: its result, and the state from which an interrupted one resumes."""
+"""The files of a training run: its result, and the checkpoint to resume from."""
 
 import json
 import math
@@ -16,7 +16,7 @@ from motionveil import OptionError, OutputError, WeightsError
 
 from ..files import remove, replacing
 
-HISTORY = "history.json"  # written last, when a training is finished
+HISTORY = "history.json"  # written last; marks the run as finished
 _LAST = "last.ckpt"
 
 
@@ -45,7 +45,7 @@ def write_state(folder: Path, setup: Mapping[str, Any], state: Mapping[str, Any]
 
 
 def read_state(folder: Path, setup: Mapping[str, Any], kinds: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Load a state stored by `write_state`; None if there is none. kinds: types of entries that are more than that.
+    """Load a state stored by `write_state`; None if there is none. kinds: types of structured entries.
 
     Raises:
         WeightsError: If it is damaged.
@@ -71,7 +71,7 @@ def remove_state(folder: Path) -> None:
 
 
 def compare(folder: Path, setup: Mapping[str, Any], before: Mapping[str, Any]) -> None:
-    """Raise OptionError if a folder contains a training with other settings."""
+    """Raise OptionError if a folder contains a run with different settings."""
     names = [name for name in sorted({*setup, *before}) if setup.get(name) != before.get(name)]
     if names:
         changes = "; ".join(f"{name} was {before.get(name)!r}, is {setup.get(name)!r}" for name in names)
@@ -79,12 +79,12 @@ def compare(folder: Path, setup: Mapping[str, Any], before: Mapping[str, Any]) -
 
 
 def is_finished(folder: Path) -> bool:
-    """Whether a folder contains a finished training."""
+    """Whether a folder contains a finished training run."""
     return (folder / HISTORY).is_file()
 
 
 def load_trained(network: nn.Module, path: Path) -> None:
-    """Load the weights of a finished training into a network, in evaluation mode.
+    """Load the weights of a finished run into a network, in evaluation mode.
 
     Raises:
         WeightsError: If they are missing, damaged, or belong to another network.

@@ -1,4 +1,4 @@
-"""The order of clips, their loading, and the evaluation of a network on them."""
+"""Batching, data loading and prediction."""
 
 import math
 from typing import Any, Protocol
@@ -15,7 +15,7 @@ from motionveil import OptionError
 from ..arrays import Float32Array
 from .settings import make_fabric
 
-Target = int | Tensor  # a class index; with several labels, a float vector of 0 and 1
+Target = int | Tensor  # a class index, or a multi-hot float vector
 Batches = list[list[tuple[int, int]]]  # the batches of one device in one epoch, with each clip as (epoch, index)
 
 
@@ -75,7 +75,7 @@ class _ByEpoch:
 
 
 def training_loader(dataset: TrainingSet, batches: Batches, workers: int, device: torch.device) -> DataLoader[Any]:
-    """Return a loader of what is in `batches` whenever an epoch begins: inputs (N, …) and targets."""
+    """Return a loader of inputs (N, …) and targets that re-reads `batches` at the start of each epoch."""
     return _loader(_ByEpoch(dataset), workers, device, batch_sampler=batches)
 
 
@@ -87,7 +87,7 @@ def _loader(dataset: Any, workers: int, device: torch.device, **order: Any) -> D
         multiprocessing_context="spawn" if workers else None,
         persistent_workers=workers > 0,
         pin_memory=device.type == "cuda",
-        # A separate generator, so that loader processes do not consume random numbers of dropout.
+        # Use a separate generator, so that loader workers do not advance dropout's RNG.
         generator=torch.Generator().manual_seed(0),
         **order,
     )
@@ -153,7 +153,7 @@ class Predictor:
 
 
 def sum_over_devices(fabric: Fabric, value: Tensor) -> Tensor:
-    """Return the sum of a tensor over all devices, on each of them."""
+    """All-reduce: sum a tensor across devices."""
     if fabric.world_size == 1:
         return value
     total = fabric.all_reduce(value, reduce_op="sum")

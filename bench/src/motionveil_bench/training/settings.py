@@ -1,4 +1,4 @@
-"""Settings, devices and random numbers of a training."""
+"""Training settings, devices and seeding."""
 
 import math
 from collections.abc import Iterator
@@ -38,12 +38,12 @@ Precision = Literal["32-true", "bf16-mixed", "16-mixed"]
 
 @dataclass(frozen=True)
 class Training(TypedSettings):
-    """Settings of a training. Defaults are those of Ilic et al. (CVPR 2024, Sec. 4.2), where the paper gives them.
+    """Training settings. Defaults follow Ilic et al. (CVPR 2024, Sec. 4.2) where the paper gives them.
 
     Attributes:
         epochs: Maximum number of epochs.
-        patience: Epochs without a lower validation loss after which training ends.
-        learning_rate: Of AdamW, like `weight_decay`.
+        patience: Stop early after this many epochs without a lower validation loss.
+        learning_rate: Passed to AdamW, along with `weight_decay`.
         batch_size: Inputs per batch on each device.
         accumulate: Batches per optimiser step, over all devices, so that results do not depend on their number.
         warmup_epochs: Epochs in which the learning rate rises from zero.
@@ -77,7 +77,7 @@ class Training(TypedSettings):
         """Return the settings that results depend on, for JSON and for hashes."""
         record = {name: value for name, value in asdict(self).items() if name != "workers"}
         if self.train == "all":
-            del record["train"]  # unknown to older trainings
+            del record["train"]  # absent from older runs
         return record
 
     def learning_rate_at(self, epoch: float) -> float:
@@ -93,7 +93,7 @@ class Training(TypedSettings):
 def make_fabric(
     precision: Precision = "32-true", *, accelerator: str = "auto", devices: int | list[int] = 1, strategy: str = "auto"
 ) -> Fabric:
-    """Return the devices of a training. Default: one GPU if there is one. Raises OptionError if they do not exist.
+    """Return a Fabric for the training devices. Default: one GPU if there is one. Raises OptionError if unavailable.
 
     For several devices, call `launch()` on it first, see Lightning Fabric.
     """
