@@ -10,7 +10,7 @@ import pytest
 import motionveil
 from motionveil import ops
 from motionveil.detection.people import PersonDetector, PoseEstimator, Square, overlap
-from motionveil.people import box_of
+from motionveil.people import People, box_of
 from motionveil.pipeline.people_list import list_people
 from motionveil.pipeline.runner import Window
 
@@ -42,3 +42,15 @@ def test_a_gym_has_five_people_and_later_six(data_dir: Path) -> None:
     found = list_people(data_dir / "clips" / "pexels_gym.mp4", window=Window(start=4, end=7))
     assert 4 <= len(found) <= 7
     assert sum(each.end - each.start > 2 for each in found) >= 4
+
+
+@pytest.mark.data
+def test_people_do_not_depend_on_whether_frames_are_planar(data_dir: Path) -> None:
+    """Otherwise, a number from the list of people could select somebody else."""
+    people, joints = People(), []
+    for planar in (False, True):
+        with motionveil.open_source(data_dir / "clips" / "pexels_gym.mp4", end=0.01, planar=planar) as source:
+            (clip,) = people.stream(source)
+        assert clip.people is not None
+        joints.append(np.stack([person.joints for person in clip.people[0]]))
+    np.testing.assert_array_equal(joints[0], joints[1])

@@ -25,7 +25,7 @@ class Filler(Protocol):
 
     Example:
         ```
-        filler: Filler = SolidColour("black")
+        filler: Filler = SolidColour(colour="black")
         ```
     """
 
@@ -59,7 +59,7 @@ class SolidColour(Filler):
 
     Example:
         ```
-        obfuscate_video("film.mp4", "out.mp4", filler=SolidColour("black"))
+        obfuscate_video("film.mp4", "out.mp4", filler=SolidColour(colour="black"))
         ```
     """
 

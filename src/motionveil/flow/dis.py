@@ -67,9 +67,9 @@ class DISFlow(FlowEstimator):
             raise OptionError(f"no DIS preset {self.preset!r}; choose from {', '.join(_PRESETS)}")
         self._idle: list[cv2.DISOpticalFlow] = []
 
-    def for_masks(self) -> Self:
-        """A copy that is coarser and much faster: accurate enough to warp masks and to estimate camera motion."""
-        return replace(self, short_side=min(self.short_side, _MASK_SIDE), refinements=1, sparse=True)
+    def for_masks(self, *, sparse: bool = False) -> Self:
+        """A copy that is coarser and faster: accurate enough to warp masks and to estimate camera motion."""
+        return replace(self, short_side=min(self.short_side, _MASK_SIDE), refinements=1, sparse=sparse or self.sparse)
 
     def prepare(self, frame: UInt8Array) -> PreparedFrame:
         """Downsample and smooth the frame in greyscale, and measure its texture."""

@@ -333,6 +333,7 @@ def assemble(
     draws_people = isinstance(filler, StandIn) and any(isinstance(part, TemplateSaliency) for part in parts)
     needs_people = draws_people or any(isinstance(part, Everybody | HeadSaliency | KeptPeople) for part in parts)
     if isinstance(filler, StandIn) and isinstance(flow, DISFlow):
-        flow = flow.for_masks()
+        # Whole people are also covered by their poses. Heads and other parts depend on the flow alone.
+        flow = flow.for_masks(sparse=any(isinstance(part, Everybody) for part in parts))
     people = people or People().for_video(section=section)
     return Selective(region, filler, flow, people if needs_people else None)

@@ -209,10 +209,11 @@ class PeopleTracker:
         scale = max(1.0, min(height, width) / _SHORT_SIDE)
         size = max(1, round(height / scale)), max(1, round(width / scale))
         self._scale = height / size[0]
-        images = {index: ops.to_host(ops.resize_image(group[index].image, size)) for index in _pose_frames(group)}
+        # Planar frames are converted before they are resized, so that numbers do not depend on how a video is read.
+        images = {index: ops.resize_image(ops.to_host(group[index].image), size) for index in _pose_frames(group)}
         for remaining, (index, image) in zip(reversed(range(len(images))), images.items(), strict=True):
             self._update_poses(index, image, group[index].pts, remaining=remaining)
-        boxes = self._boxes(group[-1])
+        boxes = self._boxes(group[-1]._replace(image=ops.to_host(group[-1].image)))
         hints, self._hints = np.concatenate([self._hints, boxes[:, :5]]), boxes[:, :5].copy()
         boxes = boxes[boxes[:, 4] >= _LIKELY]
         boxes[:, :4] /= self._scale

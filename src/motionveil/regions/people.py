@@ -25,7 +25,8 @@ _HELD = Fraction(2)  # seconds for which an occluded person stays covered at the
 _HEADS = (Part.HAIR, Part.FACE)
 _HEADS_MARGIN = 4.0  # margin around heads in `Clip.what`, in cells
 
-# Confirmation of a kept person by the detector.
+# Confirmation of poses by the detector.
+_RELIABLE = 0.3  # minimum score of a person on whose body detections of heads are ignored
 _SAME_BOX = 0.3  # minimum intersection over union of a box that shows a tracked person
 _RIVAL, _CLEARER = 0.2, 0.8  # minimum score of a box that may show somebody else: absolute, and relative to their own
 
@@ -88,7 +89,8 @@ class HeadSaliency(TemplateSaliency):
             people = clip.people or ((),) * len(clip)
             whats = found.what or (None,) * len(clip)
             size = (clip.frames.shape[1], clip.frames.shape[2])
-            maps = [_heads_and_bodies(*frame, size) for frame in zip(people, whats, strict=True)]
+            hints = clip.hints or (None,) * len(clip)
+            maps = [_heads_and_bodies(*frame, size) for frame in zip(people, hints, whats, strict=True)]
             heads, bodies = (
                 ops.to_device(np.stack([ops.resize_map(each, size) for each in part]), ops.device_of(found.opacity))
                 for part in zip(*maps, strict=True)
@@ -97,11 +99,11 @@ class HeadSaliency(TemplateSaliency):
 
 
 def _heads_and_bodies(
-    people: Sequence[Person], what: UInt8Array | None, size: tuple[int, int]
+    people: Sequence[Person], hints: Float32Array | None, what: UInt8Array | None, size: tuple[int, int]
 ) -> tuple[Float32Array, Float32Array]:
     """Masks (h, w) of the heads of people, and of their bodies without cells in which `what` shows a head.
 
-    what: an entry of `Clip.what`. size: (height, width) of the frame.
+    hints, what: see `Clip`. size: (height, width) of the frame.
     """
     small = -(-size[0] // _CELL), -(-size[1] // _CELL)
     points = (ops.pixel_grid(*small) + 0.5) * _CELL
@@ -110,6 +112,9 @@ def _heads_and_bodies(
         distances = np.linalg.norm(points - person.joints[FACE, :2].mean(0), axis=-1) / torso_of(person.joints)
         nearest = np.minimum(nearest, distances)
     certain = [person for person in people if is_certain(person.joints)]
+    if hints is not None:  # the pose of a weak detection may have its body where the head is
+        boxes, limits = hints[hints[:, 4] >= _RELIABLE], size[::-1] * 2
+        certain = [each for each in certain if (overlap(box_of(each.joints).clip(0, limits), boxes) >= _SAME_BOX).any()]
     bodies = occupied(certain, small, cell=_CELL, margin=_CLOTHES) & (nearest > _NECK)
     if what is not None:
         heads = ops.dilate(np.isin(what, _HEADS).astype(np.float32), _HEADS_MARGIN)
