@@ -39,6 +39,7 @@ _SECOND_INTERVAL, _SMALL_INTERVAL = 1, 3  # seconds between runs of the second d
 _SMALL_SIDES = (640, 1280)  # short sides in pixels of the detector's input for small people; the second for images only
 _SMALL = 0.4  # maximum height of small people, relative to the frame
 _HINT, _LIKELY = 0.02, 0.15  # minimum scores of boxes: of hints, and to start or continue a track
+_WEAK, _CLEAR_POSE = 0.2, 0.9  # boxes below this score start a track only with a pose of this certainty
 _OBVIOUS = 0.6  # minimum score of people without a pose, who are small or mostly occluded
 _PAINTED_SIDE = 60  # short side in pixels at which people are painted over
 _PART = 0.7  # minimum fraction of a silhouette within others for it to be a part of another person
@@ -341,6 +342,8 @@ class PeopleTracker:
             body, has_pose = behind, True
         joints = body.joints
         if not (has_pose or box[4] >= _OBVIOUS) or self._is_tracked(joints, last):
+            return
+        if box[4] < _WEAK and body.certainty < _CLEAR_POSE:  # such as a flag
             return
         known = [track.outlines[last] for track in self._tracks if last in track.outlines]
         if fraction_within(body.outline, known, image.shape[:2]) >= _PART:  # an arm, or a leg that kicks
