@@ -16,6 +16,7 @@ from .data import CLASSES, HEAD, PERSON, Photo, UInt8Array, is_person
 
 OUTSIDE = 254
 """No label: what lies beyond a photograph."""
+SOURCES = ("street", "indoor", "wild", "coco", "empty")
 _FACE = frozenset((1, 2, 3, 4, 5, HEAD))
 
 
@@ -25,9 +26,10 @@ class Mixture:
     person-free photographs. plain: share of crops that are not recoloured and rarely degraded.
     """
 
-    street: float = 0.24
-    indoor: float = 0.14
-    wild: float = 0.30
+    street: float = 0.28
+    indoor: float = 0.16
+    wild: float = 0.20
+    coco: float = 0.12
     empty: float = 0.12
     plain: float = 0.3
 
@@ -43,23 +45,21 @@ class CropMaker:
     ) -> None:
         self.mixture = mixture
         self.generator = np.random.default_rng(seed)
-        self.domains = {
-            domain: [p for p in photos if p.domain == domain] for domain in ("street", "indoor", "wild", "empty")
-        }
+        self.domains = {domain: [p for p in photos if p.domain == domain] for domain in SOURCES}
         self.flags = [p for p in self.domains["empty"] if p.name.startswith("flags/")]
         self.domains["empty"] = [p for p in self.domains["empty"] if not p.name.startswith("flags/")]
         weights = np.array([(hardness or {}).get(p.name, 1.0) for p in self.domains["empty"]])
         self.hardness = weights / weights.sum()
-        self.points = {photo.name: self._points_of(photo) for photo in photos}
+        self.points: dict[str, list[tuple[int, npt.NDArray[np.int32]]]] = {}
 
     def _points_of(self, photo: Photo) -> list[tuple[int, npt.NDArray[np.int32]]]:
         """(class, up to 64 of its pixels (x, y)) for every class that occurs, to aim crops at."""
         found = []
         for label in range(1, PERSON + 1):
-            y, x = np.nonzero(photo.labels == label)
-            if len(x) >= 12:
+            y, x = np.nonzero(photo.labels[::2, ::2] == label)
+            if len(x) >= 3:
                 pick = self.generator.integers(0, len(x), 64)
-                found.append((label, np.stack([x[pick], y[pick]], 1).astype(np.int32)))
+                found.append((label, 2 * np.stack([x[pick], y[pick]], 1).astype(np.int32)))
         return found
 
     def _uniform(self, low: float, high: float) -> float:
@@ -119,6 +119,8 @@ class CropMaker:
             x, y, w, h = photo.heads[self.generator.integers(len(photo.heads))]
             scale = self._log_uniform(5, largest) / h
             return min(3.0, scale), (x + w * self._uniform(0, 1), y + h * self._uniform(-0.5, 2.5))
+        if photo.name not in self.points:
+            self.points[photo.name] = self._points_of(photo)
         groups = self.points[photo.name]
         if not groups or self._chance(0.12):
             height, width = photo.labels.shape
@@ -331,9 +333,8 @@ class CropMaker:
         """One crop: RGB (size, size, 3) and labels (size // 2, size // 2) at half resolution."""
         shares = self.mixture
         plain = self._chance(shares.plain)
-        domains = ["street", "indoor", "wild", "empty", "pasted"]
-        draw = [shares.street, shares.indoor, shares.wild, shares.empty]
-        domain = str(self.generator.choice(domains, p=[*draw, 1 - sum(draw)]))
+        draw = [getattr(shares, domain) for domain in SOURCES]
+        domain = str(self.generator.choice([*SOURCES, "pasted"], p=[*draw, 1 - sum(draw)]))
         if domain == "pasted":
             image, labels = self._background(size), np.zeros((size, size), np.uint8)
             image, labels = self._paste_people(

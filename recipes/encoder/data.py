@@ -50,7 +50,8 @@ class Photo:
     """One photograph and its label per pixel, each with halved copies so that strong downscaling does not alias.
 
     height: pixels from the top to the bottom of the labelled persons. heads: (left, top, width, height) of every head.
-    persons: (n, 5), score and corners of each person's box.
+    persons: (n, 5), score and corners of each person's box. who: like the labels, n where the n-th of them is visible;
+    None if only the boxes are known.
     """
 
     name: str
@@ -60,6 +61,7 @@ class Photo:
     height: float
     heads: tuple[Box, ...] = ()
     persons: Boxes = field(default_factory=lambda: np.zeros((0, 5), np.float32))
+    who: UInt8Array | None = None
 
 
 def load_photos(root: Path, split: str, wild_labels: Path | None = None) -> list[Photo]:

@@ -32,13 +32,16 @@ def memberships() -> Tensor:
 def loss_terms(cosines: Tensor, labels: Tensor, *, doubtful_background: float) -> dict[str, Tensor]:
     """Cross entropy against a background of constant cosine, overlap losses, and a hinge on the raw cosines.
 
-    cosines (N, K, h, w), labels (N, 2h, 2w) as in `data`. The probabilities of what a label may be are summed before
-    the logarithm, so that a head whose parts are unknown asks for a head, and for no part of it. Overlap is that of
-    attributes over the batch, and that of heads and of persons in every crop by itself, so that one small head counts
-    as much as a large one; misses weigh more than false alarms. Background where the network is sure of a person
-    weighs only `doubtful_background` where somebody may have been overlooked.
+    cosines (N, K, h, w), labels (N, h, w) or finer, as in `data`.
+
+    The probabilities of what a label may be are summed before the logarithm, so that a head whose parts are unknown
+    asks for a head, and for no part of it. Overlap is that of attributes over the batch, and that of heads and of
+    persons in every crop by itself, so that one small head counts as much as a large one; misses weigh more than false
+    alarms. Background where the network is sure of a person weighs only `doubtful_background` where somebody may have
+    been overlooked.
     """
     cosines = functional.interpolate(cosines, size=labels.shape[-2:], mode="bilinear", align_corners=False)
+    cosines = cosines.contiguous()
     valid = labels != IGNORE
     target = torch.where(valid, labels, 0).long()
     table = memberships()
@@ -49,12 +52,12 @@ def loss_terms(cosines: Tensor, labels: Tensor, *, doubtful_background: float) -
 
     background = torch.full_like(cosines[:, :1], THRESHOLD)
     log_probability = functional.log_softmax(SCALE * torch.cat([background, cosines], dim=1), dim=1)
-    allowed = table[target].permute(0, 3, 1, 2)
+    allowed = table[target].permute(0, 3, 1, 2).contiguous()
     likelihood = (log_probability + torch.log(allowed + 1e-12)).logsumexp(dim=1)
     cross_entropy = -(likelihood * weight).sum() / weight.sum().clamp_min(1)
 
     probability = log_probability.exp()
-    truth = functional.one_hot(target, len(MEMBERS)).permute(0, 3, 1, 2).float()
+    truth = functional.one_hot(target, len(MEMBERS)).permute(0, 3, 1, 2).float().contiguous()
     # An attribute can only be judged where labels tell whether it is there.
     heads, anybody = truth[:, [HEAD, PERSON]].sum(1, keepdim=True), truth[:, [PERSON]]
     in_head = torch.tensor([label in MEMBERS[HEAD] for label in range(1, len(CLASSES))]).view(1, -1, 1, 1)

@@ -67,6 +67,8 @@ class InvertedResidual(nn.Module):
         inner = inputs * expansion
         self.expand = SameConvolution(inputs, inner, 1) if expansion > 1 else None
         self.depthwise = SameConvolution(inner, inner, kernel, stride, groups=inner)
+        # On a CPU, the gradient of these few weights takes twice as long as all the rest of a step.
+        self.depthwise.requires_grad_(False)
         self.project = SameConvolution(inner, outputs, 1)
         self.shortcut = inputs == outputs and stride == 1
 
@@ -113,26 +115,29 @@ class Encoder(nn.Module):
         self.head = nn.Conv2d(fusion, dimension, 1)
 
     def forward(self, x: Tensor) -> Tensor:
-        return self.describe(x)[0]
+        return functional.normalize(self.describe(x)[0], dim=1)
 
     def describe(self, x: Tensor) -> tuple[Tensor, ...]:
-        """Descriptors, and what `people.PeopleHead` reads: features at strides of 8, 16, 32 and 8 pixels."""
+        """Descriptors of any length, and the features that `people.PeopleHead` reads, see `people.WIDTHS`."""
         features = []
-        with torch.no_grad():
-            x = functional.relu6(self.stem((x - 127.0) / 128.0))
-        for number, block in enumerate(self.blocks, 1):
-            with torch.set_grad_enabled(torch.is_grad_enabled() and number > self.frozen):
-                x = block(x)
-            if number in LEVELS:
-                features.append(x)
-        # Dense convolutions are several times faster in bfloat16 where the processor has it; depthwise ones are not.
-        with torch.autocast("cpu", torch.bfloat16, enabled=self.training and self._has_bfloat16):
+        with self.mixed_precision():
+            with torch.no_grad():
+                x = functional.relu6(self.stem((x - 127.0) / 128.0))
+            for number, block in enumerate(self.blocks, 1):
+                with torch.set_grad_enabled(torch.is_grad_enabled() and number > self.frozen):
+                    x = block(x)
+                if number in LEVELS:
+                    features.append(x)
             fused = [self.lateral[-1](features[-1])]
             for level in range(len(self.fuse) - 1, -1, -1):
                 x = functional.interpolate(fused[-1], scale_factor=2.0, mode="bilinear", align_corners=False)
                 fused.append(self.fuse[level](self.lateral[level](features[level]) + x))
             x = self.head(fused[-1])
-        return functional.normalize(x.float(), dim=1), *features[1:], fused[-2].float()
+        return x.float(), *features[1:], fused[-2]
+
+    def mixed_precision(self) -> torch.autocast:
+        """Convolutions train several times faster in bfloat16, where the processor has it."""
+        return torch.autocast("cpu", torch.bfloat16, enabled=self.training and self._has_bfloat16)
 
     def load_embedded(self, path: Path) -> None:
         """Take the weights of a network that `export` has written. Its batch norm is part of them, and does nothing."""
@@ -164,7 +169,7 @@ class Encoder(nn.Module):
     def trunk(self) -> Iterator[nn.Parameter]:
         """Weights that were pretrained and are trained on."""
         for block in self.blocks[self.frozen :]:
-            yield from block.parameters()
+            yield from (weight for weight in block.parameters() if weight.requires_grad)
 
     def fusion(self) -> Iterator[nn.Parameter]:
         """Weights that begin from nothing."""
@@ -208,5 +213,6 @@ class Prototypes(nn.Module):
         return functional.normalize(self.weight.float(), dim=1)
 
     def forward(self, descriptors: Tensor) -> Tensor:
-        """Cosines (N, count, h, w) of (N, dimension, h, w) unit descriptors."""
-        return torch.einsum("ndhw,kd->nkhw", descriptors, self.unit())
+        """Cosines (N, count, h, w) of (N, dimension, h, w) descriptors."""
+        cells = descriptors.permute(0, 2, 3, 1)  # as they lie in memory
+        return (cells @ self.unit().T / cells.norm(dim=-1, keepdim=True).clamp(min=1e-12)).permute(0, 3, 1, 2)

@@ -9,120 +9,187 @@ import cv2
 import numpy as np
 import torch
 
-from .crops import OUTSIDE, CropMaker, Mixture
-from .data import IGNORE, SURE, Photo, UInt8Array, is_person
+from .crops import OUTSIDE, SOURCES, CropMaker, Mixture
+from .data import DOUBTFUL, IGNORE, SURE, Photo, UInt8Array, is_person
 
 STRIDE = 8
 """Pixels of a cell."""
-SIZE = 384
+SIZE = 320
 """Side of a crop, in pixels."""
-PEOPLE_BATCH = 4
+PEOPLE_BATCH = 6
 """Crops of whole people in a batch."""
 REACH = 64.0
 """Pixels of one unit in which distances to the sides of a box are learnt."""
+MAX_PEOPLE = 32
+"""People in a crop that are learnt."""
+_TINY = 10  # pixels
 Array = np.ndarray[Any, Any]
 
 
 class Target(NamedTuple):
-    """What a crop shows, on cells: heat (h, w), boxes (4, h, w) as distances to the sides, and the weights of both.
+    """What a crop shows, on a grid (h, w) of cells. Arrays; in a `Batch`, tensors with another axis before these.
 
-    Arrays; in a `Batch`, tensors with another axis before these.
+    Attributes:
+        who: The number of the person in each cell, up to `MAX_PEOPLE`; 0 for nobody, and where that is not known.
+        heat: 1 in the cell of each person that is nearest to their centroid, falling towards their outline.
+        heat_weight: Weight of that; lower on large people, who have many cells.
+        sides: (4, h, w), distances to the sides of the box of the person, in units of `REACH`.
+        somebody: The fraction of each cell that shows people; negative if that is not known.
     """
 
+    who: Any
     heat: Any
     heat_weight: Any
-    boxes: Any
-    box_weight: Any
+    sides: Any
+    somebody: Any
 
 
-def target(boxes: Array, person: UInt8Array) -> Target:
-    """What to learn from a square crop.
+class Placed(NamedTuple):
+    """A crop: image, labels, and `who` with the boxes (n, 5) that its numbers refer to, see `Photo`."""
 
-    boxes: (n, 5) of score and corners. person: (size, size), 1 where somebody is.
-    """
-    cells = person.shape[0] // STRIDE
+    image: UInt8Array
+    labels: UInt8Array
+    who: UInt8Array
+    boxes: Array
+
+
+def target(boxes: Array, who: UInt8Array, labels: UInt8Array) -> Target:
+    """What to learn from a square crop, see `Placed`. Nothing is learnt of uncertain or tiny people."""
+    cells = len(who) // STRIDE
     y, x = np.mgrid[:cells, :cells].astype(np.float32) * STRIDE + (STRIDE - 1) / 2
-    heat, weight = np.zeros((cells, cells), np.float32), np.ones((cells, cells), np.float32)
-    sides, side_weight = np.zeros((4, cells, cells), np.float32), np.zeros((cells, cells), np.float32)
-    nearest, second = np.full((cells, cells), 9.0, np.float32), np.full((cells, cells), 9.0, np.float32)
-    there = cv2.resize(person, (cells, cells), interpolation=cv2.INTER_AREA) > 0
-    for score, x0, y0, x1, y1 in boxes:
-        middle, half = ((x0 + x1) / 2, (y0 + y1) / 2), (max(x1 - x0, 1) / 2, max(y1 - y0, 1) / 2)
-        far = np.maximum(abs(x - middle[0]) / half[0], abs(y - middle[1]) / half[1])
-        if score < SURE or half[1] * 2 < 10:
-            weight[far < 1] = 0
+
+    def fraction(mask: Array) -> Array:
+        return cv2.resize(mask.astype(np.float32), (cells, cells), interpolation=cv2.INTER_AREA)
+
+    somebody, is_unknown = fraction(is_person(labels)), fraction(labels == IGNORE) > 0.3
+    numbers, largest = np.zeros((cells, cells), np.int64), np.zeros((cells, cells), np.float32)
+    heat, sides = np.zeros((cells, cells), np.float32), np.zeros((4, cells, cells), np.float32)
+    weight = 1 - (is_unknown | (somebody > 0.3)).astype(np.float32)
+    count = 0
+    for number, (score, x0, y0, x1, y1) in enumerate(boxes, 1):
+        share = fraction(who == number)
+        if score < SURE or max(x1 - x0, y1 - y0) < _TINY or not share.any() or count == MAX_PEOPLE:
+            is_inside = (x > x0 - STRIDE / 2) & (x < x1 + STRIDE / 2) & (y > y0 - STRIDE / 2) & (y < y1 + STRIDE / 2)
+            weight[is_inside & (numbers == 0)] = 0
             continue
-        # A bell as wide as the box allows for a box that still overlaps it well (Zhou et al., Eq. 1, per axis).
-        bell = np.exp(
-            -(
-                (x - middle[0]) ** 2 / (2 * max(3.0, 0.2 * half[0]) ** 2)
-                + (y - middle[1]) ** 2 / (2 * max(3.0, 0.2 * half[1]) ** 2)
-            )
-        )
-        column, row = (int(np.clip(round((v - (STRIDE - 1) / 2) / STRIDE), 0, cells - 1)) for v in middle)
-        bell[row, column] = 1
-        heat = np.maximum(heat, bell)
-        second = np.minimum(second, np.where(far < nearest, nearest, far))
-        closer = far < nearest
-        nearest[closer] = far[closer]
-        own = np.stack([x - x0, y - y0, x1 - x, y1 - y])
-        sides = np.where(closer, own, sides)
-    inside = (nearest < 1) & ((nearest < 0.7 * second) | (heat > 0.5))
-    side_weight[inside & (there | (nearest < 0.3))] = 1
-    return Target(heat, np.where(heat > 0, 1, weight).astype(np.float32), sides / REACH, side_weight)
+        own = (share >= min(0.25, share.max())) & (share > largest)
+        if own.any():
+            count += 1
+            bell = share * _bell(x, share) * _bell(y, share)
+            heat[own] = bell[own] / bell[own].max()
+            numbers[own], largest[own], weight[own] = count, share[own], max(0.2, float(heat[own].sum()) ** -0.5)
+            sides[:, own] = np.stack([x - x0, y - y0, x1 - x, y1 - y])[:, own] / REACH
+    return Target(numbers, heat, weight, sides, np.where(is_unknown, -1, somebody).astype(np.float32))
+
+
+def _bell(places: Array, share: Array) -> Array:
+    """A Gaussian around the centroid of a silhouette along one axis, narrower than the silhouette."""
+    centre = np.average(places, weights=share)
+    variance = np.average((places - centre) ** 2, weights=share)
+    return np.asarray(np.exp(-((places - centre) ** 2) / (2 * (0.5 * variance + 9))) + 1e-6)
+
+
+def owners(boxes: Array, person: Array) -> UInt8Array:
+    """Estimate `Photo.who` from boxes (n, 5) and a mask of people: that of the clearly nearest centre."""
+    y, x = np.ogrid[: person.shape[0] : 2, : person.shape[1] : 2]
+    nearest, second = np.full((2, y.size, x.size), 9, np.float32)
+    who = np.zeros(nearest.shape, np.uint8)
+    for number, (score, x0, y0, x1, y1) in enumerate(boxes, 1):
+        if score >= SURE:
+            across, down = abs(2 * x - x0 - x1) / max(x1 - x0, 1), abs(2 * y - y0 - y1) / max(y1 - y0, 1)
+            far = np.maximum(across.astype(np.float32), down.astype(np.float32))
+            who[far < nearest] = number
+            nearest, second = np.minimum(nearest, far), np.minimum(second, np.maximum(nearest, far))
+    who *= (nearest < 1) & ((second > 1) | (nearest < 0.5 * second))
+    return np.asarray(cv2.resize(who, person.shape[::-1], interpolation=cv2.INTER_NEAREST) * person, np.uint8)
 
 
 class Sampler(CropMaker):
     """Random crops of photographs with boxes, besides those of parts."""
 
     def sample(self, size: int = SIZE) -> tuple[UInt8Array, UInt8Array, Target]:
-        """An image (size, size, 3), labels at half its size, and who is where."""
-        image, labels, boxes = self._placed(size, self._domain())
+        """An image (size, size, 3), labels at a quarter of its size, and who is where."""
+        image, labels, who, boxes = self._placed(size, self._domain())
         for _ in range(3):  # what a small photograph leaves free shows others
             if (labels != OUTSIDE).all():
                 break
-            other, parts, others = self._placed(size, self._domain())
-            new = (labels == OUTSIDE) & (parts != OUTSIDE)
-            if new.any():
-                image, labels = np.where(new[..., None], other, image), np.where(new, parts, labels)
-                boxes += [
-                    [score if _share(new, box) > 0.5 else 0.4, *box] for score, *box in others if _share(new, box) > 0
-                ]
+            other = self._placed(size, self._domain())
+            new = (labels == OUTSIDE) & (other.labels != OUTSIDE)
+            if new.any() and len(boxes) + len(other.boxes) < 255:
+                image, labels = np.where(new[..., None], other.image, image), np.where(new, other.labels, labels)
+                who = np.where(new & (other.who > 0), other.who + np.uint8(len(boxes)), who)
+                more = [_clipped(box, new) for box in other.boxes]
+                boxes = np.concatenate([boxes, np.reshape(more, (-1, 5))])
         if (labels == OUTSIDE).any():
             image = np.where((labels != OUTSIDE)[..., None], image, self._background(size))
             labels = np.where(labels == OUTSIDE, 0, labels)
-        if self._chance(0.15):
-            image = self._hang_flags(np.ascontiguousarray(image), labels)
-        if self._chance(0.6):
-            image = self._tint(np.ascontiguousarray(image))
-        if self._chance(0.25):
-            image = self._darken(image)
         if self._chance(0.4):
+            image, labels, who, boxes = self._with_partner(Placed(image, labels, who, boxes))
+        if self._chance(0.1):
+            image = self._hang_flags(np.ascontiguousarray(image), labels)
+        if self._chance(0.5):
+            image = self._tint(np.ascontiguousarray(image))
+        if self._chance(0.18):
+            image = self._darken(image)
+        if self._chance(0.5):
             image = self._degrade(np.ascontiguousarray(image))
-        somebody = (is_person(labels) | (labels == IGNORE)).astype(np.uint8)
-        found = target(np.array(boxes, np.float32).reshape(-1, 5), somebody)
-        return image, np.ascontiguousarray(labels[1::2, 1::2]), found
+        return image, np.ascontiguousarray(labels[2::4, 2::4]), target(boxes, who, labels)
+
+    def _with_partner(self, crop: Placed) -> Placed:
+        """Paste somebody of similar height in front of a person, or behind them (Ghiasi et al., CVPR 2021).
+
+        Few photographs show people who hug, dance or pass each other.
+        """
+        size, heights = len(crop.image), crop.boxes[:, 4] - crop.boxes[:, 2]
+        candidates = np.flatnonzero((crop.boxes[:, 0] >= SURE) & (heights >= 40))
+        photo = self._photo("coco")
+        number = int(np.argmax(photo.persons[:, 0] * (photo.persons[:, 4] - photo.persons[:, 2]))) + 1
+        _, left, top, right, bottom = photo.persons[number - 1]
+        if not len(candidates) or len(crop.boxes) > 250 or photo.who is None or bottom - top < max(80, right - left):
+            return crop
+        _, x0, y0, x1, y1 = crop.boxes[self.generator.choice(candidates)]
+        scale = min(2.0, self._log_uniform(0.7, 1.2) * (y1 - y0) / (bottom - top))
+        side = self.generator.choice([-1, 1]) * self._uniform(0.2, 0.8) * (x1 - x0 + scale * (right - left)) / 2
+        feet = (x0 + x1) / 2 + side, y1 + self._uniform(-0.08, 0.08) * (y1 - y0)
+        matrix = np.array([[scale, 0, feet[0] - scale * (left + right) / 2], [0, scale, feet[1] - scale * bottom]])
+        source = cv2.GaussianBlur(photo.images[0], (0, 0), 0.4 / scale) if scale < 0.7 else photo.images[0]
+        image = cv2.warpAffine(source, matrix, (size, size))
+        labels, who = (
+            cv2.warpAffine(each, matrix, (size, size), flags=cv2.INTER_NEAREST) for each in (photo.labels, photo.who)
+        )
+        mask = who == number
+        area = mask.sum()
+        if self._chance(0.5):
+            mask &= (crop.labels == 0) | (crop.labels == DOUBTFUL)
+        if mask.sum() <= 0.25 * area:
+            return crop
+        alpha = cv2.GaussianBlur(mask.astype(np.float32), (0, 0), self._uniform(0.6, 1.5))[..., None]
+        who = np.where(mask, len(crop.boxes) + 1, crop.who).astype(np.uint8)
+        boxes = [_clipped(box, ~mask) for box in crop.boxes] + [_clipped(np.array([1, 0, 0, size, size]), mask)]
+        boxes[-1][0] = 1
+        image = (crop.image * (1 - alpha) + image * alpha).astype(np.uint8)
+        return Placed(image, np.where(mask, labels, crop.labels), who, np.array(boxes))
 
     def _domain(self) -> str:
-        return str(self.generator.choice(["street", "indoor", "wild", "empty"], p=[0.14, 0.14, 0.54, 0.18]))
+        return str(self.generator.choice(SOURCES, p=[0.04, 0.03, 0.2, 0.63, 0.1]))
 
-    def _placed(self, size: int, domain: str) -> tuple[UInt8Array, UInt8Array, list[list[float]]]:
-        """A photograph somewhere in a crop: image, labels with `OUTSIDE` where it is not shown, and its boxes."""
+    def _placed(self, size: int, domain: str) -> Placed:
+        """A photograph somewhere in a crop. Labels are `OUTSIDE` where it is not shown."""
         photo = self._photo(domain)
         boxes = photo.persons
         sure = boxes[boxes[:, 0] >= SURE]
         height, width = photo.labels.shape
-        if len(sure) and self._chance(0.85):
+        if len(sure) and self._chance(0.6):
             _, x0, y0, x1, y1 = sure[self.generator.integers(len(sure))]
-            tall = self._log_uniform(18, 1.6 * size) if self._chance(0.65) else self._log_uniform(14, 60)
+            tall = self._log_uniform(40, 2.5 * size) if self._chance(0.65) else self._log_uniform(16, 60)
             scale = min(3.0, tall / max(y1 - y0, 0.8 * (x1 - x0), 4))
             centre = (self._uniform(x0, x1), self._uniform(y0, y1))
         else:
-            scale = size / min(height, width) * self._log_uniform(0.5, 2.0)
+            scale = size / min(height, width) * self._log_uniform(0.7, 1.6)
             centre = (self._uniform(0.2, 0.8) * width, self._uniform(0.2, 0.8) * height)
         scale = max(scale, 0.4 * size / max(height, width))
-        flip = -1.0 if self._chance(0.5) else 1.0
-        turns = 0 if self._chance(0.93) else int(self.generator.integers(1, 4))
+        flip = (-1.0 if self._chance(0.5) else 1.0) * self._log_uniform(0.78, 1.2)  # videos may be squeezed
+        turns = 0 if self._chance(0.95) else int(self.generator.integers(1, 4))
         c, s = round(np.cos(turns * np.pi / 2)), round(np.sin(turns * np.pi / 2))
         matrix = scale * np.array([[c * flip, -s], [s * flip, c]], np.float64)
         shift = self.generator.uniform(0.2 * size, 0.8 * size, 2) - matrix @ np.array(centre)
@@ -147,24 +214,31 @@ class Sampler(CropMaker):
         moved = []
         for score, x0, y0, x1, y1 in boxes:
             corners = np.array([[x0, y0], [x1, y1]]) @ matrix.T + shift
-            (a, b), (e, f) = corners.min(0), corners.max(0)
-            inside = [float(v) for v in np.clip([a, b, e, f], 0, size)]
-            area = (inside[2] - inside[0]) * (inside[3] - inside[1])
-            if area > 0:  # of somebody who is nearly outside, nothing is learnt
-                enough = area / max((e - a) * (f - b), 1) > 0.12 or area > 0.05 * size**2
-                moved.append([float(score) if enough else 0.4, *inside])
-        return image, np.asarray(labels, np.uint8), moved
+            moved.append(_clipped(np.array([score, *corners.min(0), *corners.max(0)]), labels != OUTSIDE))
+        boxes = np.reshape(moved, (-1, 5))
+        if photo.who is None:
+            return Placed(image, np.asarray(labels, np.uint8), owners(boxes, is_person(labels)), boxes)
+        who = np.asarray(cv2.warpAffine(photo.who, outer, (size, size), flags=cv2.INTER_NEAREST), np.uint8)
+        for number, box in enumerate(boxes, 1):
+            if box[0] >= SURE and (box[1:3].min() <= 0 or box[3:].max() >= size):  # cut off, and narrower than before
+                left, top, width, height = cv2.boundingRect((who == number).astype(np.uint8))
+                box[1:] = left, top, left + width, top + height
+        return Placed(image, np.asarray(labels, np.uint8), who, boxes)
 
 
-def _share(mask: Array, box: list[float]) -> float:
-    """The share of a box that a mask shows."""
-    x0, y0, x1, y1 = (round(each) for each in box)
-    inside = mask[y0 : max(y1, y0 + 1), x0 : max(x1, x0 + 1)]
-    return float(inside.mean()) if inside.size else 0.0
+def _clipped(box: Array, shown: Array) -> Array:
+    """Clip a box (5,) to the part that a mask shows. People who are hardly shown become uncertain."""
+    x0, y0, x1, y1 = (max(0, round(edge)) for edge in box[1:])
+    inside = shown[y0 : y1 + 1, x0 : x1 + 1]
+    if not inside.any():
+        return np.array([0, -STRIDE, -STRIDE, -STRIDE, -STRIDE], np.float32)
+    left, top, width, height = cv2.boundingRect(inside.astype(np.uint8))
+    is_enough = inside.sum() > min(0.2 * (box[3] - box[1]) * (box[4] - box[2]), 0.05 * shown.size)
+    return np.array([box[0] * is_enough, x0 + left, y0 + top, x0 + left + width, y0 + top + height], np.float32)
 
 
 class Batch(NamedTuple):
-    """images (N, 3, H, W) uint8, labels (N, H/2, W/2), and in every other batch, who is where, each of them stacked."""
+    """images (N, 3, H, W) uint8, labels on a coarser grid, and for crops of whole people, who is where, stacked."""
 
     images: torch.Tensor
     labels: torch.Tensor
@@ -172,7 +246,7 @@ class Batch(NamedTuple):
 
 
 class Stream(torch.utils.data.IterableDataset[Batch]):
-    """Batches by turns of parts, of a size, and of whole people; every worker and every start draws its own crops."""
+    """A batch of parts, of a size, then two of whole people; every worker and every start draws its own crops."""
 
     def __init__(
         self, photos: list[Photo], *, size: int, batch: int, mixture: Mixture, hardness: Mapping[str, float], seed: int
@@ -187,7 +261,8 @@ class Stream(torch.utils.data.IterableDataset[Batch]):
         sampler = Sampler(self.photos, seed=seed, mixture=self.mixture, hardness=self.hardness)
         while True:
             yield _batch([(*sampler.crop(self.size), None) for _ in range(self.batch)])
-            yield _batch([sampler.sample() for _ in range(PEOPLE_BATCH)])
+            for _ in range(2):
+                yield _batch([sampler.sample() for _ in range(PEOPLE_BATCH)])
 
 
 def _batch(crops: Sequence[tuple[UInt8Array, UInt8Array, Target | None]]) -> Batch:

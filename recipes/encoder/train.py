@@ -21,6 +21,7 @@ import numpy as np
 import torch
 from torch.nn import functional
 
+from .coco import load_coco
 from .crops import Mixture
 from .data import DOMAINS, DOUBTFUL, HEAD, MEMBERS, Photo, UInt8Array, is_person, load_photos
 from .evaluate import intersection_over_union, mean_over_attributes
@@ -142,7 +143,10 @@ def train(options: argparse.Namespace) -> None:
     torch.manual_seed(options.seed)
     cv2.setNumThreads(1)
     options.out.mkdir(parents=True, exist_ok=True)
-    data = {split: load_photos(options.data, split, options.wild_labels) for split in ("train", "validation")}
+    data = {
+        split: load_photos(options.data, split, options.wild_labels) + load_coco(options.data, split)
+        for split in ("train", "validation")
+    }
     empty = [photo for photo in data["train"] if photo.domain == "empty"]
     hardness = {photo.name: 1.0 for photo in empty}
 
@@ -225,7 +229,9 @@ def train(options: argparse.Namespace) -> None:
             doubtful = 1.0 if done < 0.3 else 0.25
             terms = loss_terms(networks.prototypes(descriptors), labels, doubtful_background=doubtful)
             if people is not None:
-                terms |= people_loss(networks.people(*features), people)
+                with networks.encoder.mixed_precision():
+                    found = networks.people(*features)
+                terms |= people_loss(found.float(), people)
             torch.autograd.backward(torch.stack(list(terms.values())).sum())
             torch.nn.utils.clip_grad_norm_([*trunk, *fresh], 5.0)
             optimiser.step()

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pytest
 
+from motionveil.detection.people import decoded
 from motionveil.models.engine import FileSource, load_network
 
 torch = pytest.importorskip("torch")
@@ -165,21 +167,59 @@ def test_the_detector_that_is_written_is_the_one_that_was_trained(rng: np.random
     with torch.no_grad():
         expected = head(*map(torch.from_numpy, features)).numpy()
     assert np.allclose(found[:, 0], 1 / (1 + np.exp(-expected[:, 0])), atol=0.01)
-    assert np.allclose(found[:, 1:], 64 * np.log1p(np.exp(expected[:, 1:])), rtol=0.02)
+    assert np.allclose(found[:, 1:5], 64 * np.log1p(np.exp(expected[:, 1:5])), rtol=0.02)
+    assert np.allclose(found[:, 5:], expected[:, 5:], atol=0.01)
+
+
+def two_people() -> Any:
+    """The target of a crop with two people who overlap, and an uncertain one."""
+    from recipes.encoder.people_crops import target
+
+    who = np.zeros((256, 256), np.uint8)
+    who[40:208, 40:128], who[64:184, 96:152] = 1, 2
+    boxes = np.array([[0.9, 40, 40, 128, 208], [0.9, 96, 64, 152, 184], [0.3, 200, 100, 240, 200]], np.float32)
+    return target(boxes, who, np.where(who > 0, PERSON, 0).astype(np.uint8))
 
 
 def test_crops_of_people_say_whose_cells_are_whose() -> None:
-    from recipes.encoder.people_crops import REACH, target
+    from recipes.encoder.people_crops import REACH
 
-    boxes = np.array([[0.9, 40, 40, 120, 200], [0.9, 200, 60, 260, 180], [0.3, 300, 100, 340, 200]], np.float32)
-    found = target(boxes, np.ones((384, 384), np.uint8))
-    assert {(int(row), int(column)) for row, column in np.argwhere(found.heat == 1)} == {(15, 10), (15, 28)}
-    for (row, column), (_, x0, y0, x1, y1) in zip(((12, 8), (18, 26)), boxes, strict=False):
-        x, y = column * 8 + 3.5, row * 8 + 3.5
-        assert np.allclose(found.boxes[:, row, column] * REACH, (x - x0, y - y0, x1 - x, y1 - y))
-        assert found.box_weight[row, column] == 1
-    assert found.heat_weight[18, 40] == 0
-    assert found.box_weight[40, 5] == 0
+    found = two_people()
+    assert found.who[15, [2, 8, 13, 18, 20]].tolist() == [0, 1, 2, 2, 0]  # the third lies in both boxes
+    assert np.argwhere(found.heat == 1).tolist() == [[15, 9], [15, 15]]
+    x, y = 13 * 8 + 3.5, 15 * 8 + 3.5
+    assert np.allclose(found.sides[:, 15, 13] * REACH, (x - 96, y - 64, 152 - x, 184 - y))
+    assert (found.heat_weight[18, 27], found.heat_weight[2, 2]) == (0, 1)
+
+
+def test_the_right_answer_has_no_loss_and_is_decoded_as_the_same_people() -> None:
+    pytest.importorskip("onnx")
+    from recipes.encoder.people import people_loss
+    from recipes.encoder.people_crops import REACH, Target
+
+    truth = two_people()
+    output = np.zeros((14, 32, 32), np.float32)
+    output[0], output[1:5], output[5], output[6] = truth.heat, truth.sides, 40 * truth.somebody - 20, 3 * truth.who
+    raw = torch.from_numpy(output.copy())[None]
+    raw[:, 0], raw[:, 1:5] = torch.logit(raw[:, 0], 1e-6), torch.expm1(raw[:, 1:5].clamp(min=1e-6)).log()
+    target = Target(*(torch.from_numpy(each)[None] for each in truth))
+    assert max(map(float, people_loss(raw, target).values())) < 0.01
+    assert float(people_loss(raw.flip(3), target)["boxes"]) > 0.5
+    output[1:5] *= REACH
+    np.testing.assert_array_equal(np.tensordot([1, 2], decoded(output, 0.5).masks.round(), 1), truth.who)
+
+
+def test_joints_name_the_parts_of_a_silhouette_and_crowds_are_ignored() -> None:
+    from recipes.encoder.coco import Annotation, part_labels
+
+    joints = np.zeros((17, 3), np.float32)
+    joints[[0, 5, 6, 11, 12, 13]] = (50, 20, 2), (35, 45, 2), (65, 45, 2), (40, 105, 2), (60, 105, 2), (40, 150, 2)
+    who = np.zeros((200, 200), np.uint8)
+    who[8:190, 30:70], who[70:74, 48:52] = 1, 0
+    people = [Annotation((30, 8, 70, 190), joints, [], False), Annotation((120, 50, 180, 90), 0 * joints, [], True)]
+    labels = part_labels(who, people)
+    assert labels[[20, 60, 72, 135, 185], [50, 50, 50, 40, 65]].tolist() == [HEAD, 8, IGNORE, 9, PERSON]
+    assert labels[70, [100, 150]].tolist() == [0, IGNORE]
 
 
 def test_batches_show_parts_and_whole_people_by_turns(rng: np.random.Generator) -> None:
@@ -187,21 +227,22 @@ def test_batches_show_parts_and_whole_people_by_turns(rng: np.random.Generator) 
     from recipes.encoder.people_crops import PEOPLE_BATCH, Stream
 
     photos = []
-    for domain in ("street", "indoor", "wild", "empty"):
+    for domain in ("street", "indoor", "wild", "coco", "empty"):
         labels = np.zeros((200, 160), np.uint8)
         image = rng.integers(100, 200, (200, 160, 3), dtype=np.uint8)
         boxes = np.zeros((0, 5), np.float32)
         if domain != "empty":
             labels[40:70, 60:90], labels[70:180, 50:100] = 4, 8
             boxes = np.array([[0.9, 50, 40, 100, 180]], np.float32)
-        photos.append(make_photo(domain, domain, image, labels, boxes))
+        photo = make_photo(domain, domain, image, labels, boxes)
+        photos.append(replace(photo, who=(labels > 0).astype(np.uint8)) if domain == "coco" else photo)
     stream = iter(Stream(photos, size=64, batch=3, mixture=Mixture(), hardness={}, seed=1))
     parts, people = next(stream), next(stream)
     assert parts.images.shape == (3, 3, 64, 64)
     assert parts.labels.shape == (3, 32, 32)
     assert parts.people is None
     assert people.people is not None
-    assert people.images.shape == (PEOPLE_BATCH, 3, 384, 384)
-    assert people.people.heat.shape == (PEOPLE_BATCH, 48, 48)
+    assert people.images.shape == (PEOPLE_BATCH, 3, 320, 320)
+    assert people.people.heat.shape == (PEOPLE_BATCH, 40, 40)
     assert people.people.heat.max() == 1
     assert {4, 8} & set(people.labels.unique().tolist())
