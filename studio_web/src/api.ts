@@ -80,6 +80,8 @@ export interface Person {
   time: number;
   lost: number | null;
   met: Record<string, number>;
+  /** Earlier people who may be the same person. */
+  lookalikes: number[];
 }
 
 /** Where somebody is in a frame. */

@@ -31,7 +31,9 @@ def test_networks_run_once_and_the_file_tells_the_same(tmp_path: Path) -> None:
             assert [person.number for person in before] == [person.number for person in now]
             for one, other in zip(before, now, strict=True):
                 np.testing.assert_array_equal(one.joints, other.joints)
-                np.testing.assert_array_equal(one.outlines, other.outlines)
+                for outline, same in zip(one.outlines, other.outlines, strict=True):
+                    np.testing.assert_array_equal(outline, same)
+                assert one[3:] == other[3:]
                 assert len(one.outlines) > 0
         assert [person.number for person in again.at(39.4 / RATE)] == [1, 2]
         assert again.at(-1) == ()
@@ -40,6 +42,16 @@ def test_networks_run_once_and_the_file_tells_the_same(tmp_path: Path) -> None:
             Fraction(11, RATE),
             Fraction(12, RATE),
         ]
+
+
+def test_doubts_about_who_is_who_are_saved(tmp_path: Path) -> None:
+    world = World(lambda t: 200 if t < 80 else 50, lambda t: 200 + 4 * max(0, abs(t - 35) - 10) if t < 80 else None)
+    known = KnownPeople(world.detect, world.pose)
+    list(known.stream(world.frames(90, cuts=[80])))
+    known.save(tmp_path / "people.npz")
+    loaded = KnownPeople.load(tmp_path / "people.npz")
+    assert loaded.at(3.5)[0].rivals == known.at(3.5)[0].rivals != ()
+    assert loaded.at(4.2)[0].lookalikes == {1, 2}
 
 
 def test_frames_in_which_nobody_looked_are_refused() -> None:

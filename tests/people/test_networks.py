@@ -9,22 +9,38 @@ import pytest
 
 import motionveil
 from motionveil import ops
-from motionveil.detection.people import PersonDetector, PoseEstimator, Square, overlap
+from motionveil.detection.people import PersonDetector, PoseEstimator, Square, decoded, overlap
 from motionveil.people import People, box_of
 from motionveil.pipeline.people_list import list_people
 from motionveil.pipeline.runner import Window
 
-pytestmark = pytest.mark.data
+
+def test_cells_belong_to_the_person_whose_box_and_embedding_they_share() -> None:
+    output = np.zeros((14, 6, 12), np.float32)
+    y, x = np.mgrid[:6, :12] * 8 + 3.5
+    for columns, (left, right), embedding in (
+        (np.s_[:4], (0, 40), 0),
+        (np.s_[4:8], (24, 64), 2),
+        (np.s_[8:10], (64, 80), 9),
+    ):
+        output[1:5, :, columns] = np.stack([x - left, y, right - x, 48 - y])[..., columns]
+        output[6, :, columns] = embedding
+    output[5] = np.where(x < 80, 9, -9)
+    output[0, 2, 1], output[0, 5, 1], output[0, 2, 6] = 0.8, 0.5, 0.6  # the first one twice; the third is not detected
+    found = decoded(output, 0.3)
+    assert found.boxes == pytest.approx(np.array([[0, 0, 40, 48, 0.8], [24, 0, 64, 48, 0.6]]))
+    assert found.masks[:, 3].round().tolist() == [[1] * 4 + [0] * 8, [0] * 4 + [1] * 4 + [0] * 4]
+    assert found.somebody[3].round().tolist() == [1] * 10 + [0] * 2
 
 
+@pytest.mark.data
 def test_joints_are_on_the_person(data_dir: Path) -> None:
     with motionveil.open_source(data_dir / "clips" / "juggle_720p.mp4", start=1, end=1.1, size=360) as source:
         frame = ops.to_host(next(iter(source)).frames[0])
-    boxes = PersonDetector()(frame)
-    assert len(boxes) >= 1
-    box = boxes[0]
+    found = PersonDetector()(frame)
+    box, outline = found.boxes[0], max(found.outlines(0, (360, 640)), key=len)
     estimate = PoseEstimator()
-    joints, certainty, outline = estimate(frame, Square.around(box))
+    joints, certainty = estimate(frame, Square.around(box))
     again = estimate(frame, Square.of(joints)).joints
     assert certainty > 0.9
     assert overlap(box, box_of(joints)[None])[0] > 0.5
@@ -37,6 +53,7 @@ def test_joints_are_on_the_person(data_dir: Path) -> None:
     assert estimate(frame[:60, :60], Square.around(np.array([0, 0, 60, 60], np.float32))).certainty < 0.5
 
 
+@pytest.mark.data
 def test_a_gym_has_five_people_and_later_six(data_dir: Path) -> None:
     """Two of them stand behind others."""
     found = list_people(data_dir / "clips" / "pexels_gym.mp4", window=Window(start=4, end=7))

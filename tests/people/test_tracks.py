@@ -2,63 +2,81 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
+from typing import Any
 
 import numpy as np
 import pytest
 
-from motionveil._core.types import Clip, Float32Array, UInt8Array
-from motionveil.detection.people import Body, Square
+from motionveil import ops
+from motionveil._core.types import STRANGER, Clip, Person, UInt8Array
+from motionveil.detection.people import Body, Segmentation, Square
 from motionveil.people import People
-from motionveil.people.body import box_of, fraction_within, stabilised
+from motionveil.people.body import box_of, stabilised
 
 from .bodies import standing
 
 RATE, SIZE = 20, (120, 400)
-OUTLINE = np.array([[-9, -40], [9, -40], [9, 40], [-9, 40]], np.float32)
-"""Around somebody, from the middle of their hips."""
+RED, BLUE, GREEN = (200, 30, 30), (30, 30, 200), (30, 160, 30)
 Way = Callable[[int], float | None]
 """The column of somebody in a frame; None while they are not to be seen."""
 
 
 class World:
-    """People who walk, and networks that know where they are. The first pixel of a frame is its number."""
+    """People who walk, and networks that know where they are. The first pixel of a frame is its number.
 
-    def __init__(self, *ways: Way) -> None:
-        self.ways = ways
+    clothes: a colour for each; the first one is in front. Default: all wear the same.
+    """
 
-    def frames(self, count: int, *, cut: int | None = None, clip: int = 7) -> Iterator[Clip]:
+    def __init__(self, *ways: Way, clothes: Sequence[tuple[int, int, int]] = (RED,) * 9) -> None:
+        self.ways, self.clothes = ways, clothes
+
+    def frames(self, count: int, *, cuts: Sequence[int] = (), clip: int = 7) -> Iterator[Clip]:
+        """After every other cut, the background is brighter."""
         still = np.zeros((1, 1, 2), np.float32)
         for start in range(0, count, clip):
             numbers = range(start, min(start + clip, count))
             frames = np.zeros((len(numbers), *SIZE, 3), np.uint8)
-            frames[:, 0, 0, 0] = numbers
-            flows = tuple(None if number in (0, cut) else still for number in numbers)
+            for frame, number in zip(frames, numbers, strict=True):
+                background = (200 * (sum(number >= cut for cut in cuts) % 2),) * 3
+                frame[:] = np.array([background, *self.clothes])[self._who(number)]
+                frame[0, 0, 0] = number
+            flows = tuple(None if number in (0, *cuts) else still for number in numbers)
             yield Clip(frames, start, tuple(Fraction(n, RATE) for n in numbers), flow_to_previous=flows)
 
-    def _there(self, image: UInt8Array) -> list[Float32Array]:
-        columns = [way(int(image[0, 0, 0])) for way in self.ways]
-        return [standing(column) for column in columns if column is not None]
+    def _who(self, number: int) -> UInt8Array:
+        who = np.zeros(SIZE, np.uint8)
+        for index, way in reversed(list(enumerate(self.ways, 1))):
+            if (column := way(number)) is not None:
+                who[10:110, max(0, round(column) - 16) : round(column) + 16] = index
+        return who
 
-    def detect(self, frame: UInt8Array, /) -> Float32Array:
-        boxes = [[*box_of(joints), 1.0] for joints in self._there(frame)]
-        return np.array(boxes, np.float32).reshape(-1, 5)
+    def detect(self, frame: UInt8Array, /) -> Segmentation:
+        """The visible parts of everybody of whom at least a third is visible."""
+        who = self._who(int(frame[0, 0, 0]))
+        masks = [mask for index in range(len(self.ways)) if (mask := who == index + 1).sum() > 1000]
+        boxes = [[x.start, y.start, x.stop, y.stop, 1] for y, x in map(ops.box_of, masks)]
+        cells = np.array(masks, np.float32).reshape(-1, *SIZE)[:, 2::4, 2::4]
+        return Segmentation(np.array(boxes, np.float32).reshape(-1, 5), cells, cells.sum(0))
 
-    def pose(self, image: UInt8Array, square: Square, *, outline: bool = True) -> Body:
+    def pose(self, image: UInt8Array, square: Square) -> Body:
         """The nearest person in the square; the one in front, where two are there."""
-        near = [joints for joints in self._there(image) if abs(joints[33, 0] - square.x) < 0.3 * square.side]
+        columns = [way(int(image[0, 0, 0])) for way in self.ways]
+        near = [column for column in columns if column is not None and abs(column - square.x) < 0.3 * square.side]
         if not near:
-            return Body(standing(0), 0.0, OUTLINE)
-        joints = min(near, key=lambda joints: round(abs(joints[33, 0] - square.x) / 12)).copy()
-        return Body(joints, 1.0, OUTLINE + joints[33, :2])
+            return Body(standing(0), 0.0)
+        return Body(standing(min(near, key=lambda column: round(abs(column - square.x) / 12))), 1.0)
 
-    def people(self, count: int, **options: int) -> list[dict[int, float]]:
+    def found(self, count: int, **options: Any) -> list[dict[int, Person]]:
+        """The person with each number in each frame."""
+        clips = People(self.detect, self.pose).stream(self.frames(count, **options))
+        return [{person.number: person for person in frame} for clip in clips for frame in clip.people or ()]
+
+    def people(self, count: int, **options: Any) -> list[dict[int, float]]:
         """The column of each number in each frame."""
-        finder = People(self.detect, self.pose)
-        clips = list(finder.stream(self.frames(count, **options)))
-        return [{p.number: float(p.joints[0, 0]) for p in frame} for clip in clips for frame in clip.people or ()]
+        return [{n: float(each.joints[0, 0]) for n, each in frame.items()} for frame in self.found(count, **options)]
 
 
 def test_two_who_pass_each_other_keep_their_numbers() -> None:
@@ -92,8 +110,8 @@ def test_somebody_else_gets_another_number() -> None:
     assert set(found[-1]) == {2}
 
 
-def test_nobody_keeps_a_number_beyond_a_cut() -> None:
-    found = World(lambda t: 60 if t < 30 else None, lambda t: 340 if t >= 30 else None).people(60, cut=30)
+def test_a_cut_to_another_view_gives_new_numbers() -> None:
+    found = World(lambda t: 60 if t < 30 else None, lambda t: 340 if t >= 30 else None).people(60, cuts=[30])
     assert (set(found[29]), set(found[30])) == ({1}, {2})
     assert found[30][2] == pytest.approx(340)
 
@@ -130,19 +148,12 @@ def test_a_second_detector_adds_whom_the_first_one_misses() -> None:
     """Somebody without a pose is taken for upright; it is told that only the second one has found them."""
     world, told = World(lambda t: 60 + 2 * t), list[int]()
     missed = np.array([[300, 30, 320, 90, 0.8]], np.float32)
-    finder = People(world.detect, world.pose, second=lambda frame: np.concatenate([missed, world.detect(frame)]))
+    finder = People(world.detect, world.pose, second=lambda frame: np.concatenate([missed, world.detect(frame).boxes]))
     clips = list(finder.for_video(on_found=lambda number, *_: told.append(number)).stream(world.frames(50)))
     for people in (people for clip in clips for people in clip.people or ()):
         assert len(people) == 2
         assert box_of(people[told[0] - 1].joints)[0] == pytest.approx(300, abs=15)
     assert len(told) == 1
-
-
-def test_how_much_of_a_silhouette_lies_within_others() -> None:
-    body, leg = OUTLINE + 50, OUTLINE * np.float32(0.5) + 50
-    assert fraction_within(leg, [body], SIZE) == 1
-    assert fraction_within(leg + 30, [body], SIZE) < 0.1
-    assert fraction_within(leg, [], SIZE) == 0
 
 
 def test_unlikely_boxes_are_hints_and_nobody() -> None:
@@ -152,27 +163,74 @@ def test_unlikely_boxes_are_hints_and_nobody() -> None:
     clips = list(finder.stream(world.frames(50)))
     assert not any(people for clip in clips for people in clip.people or ())
     hinted = [len(hints) for clip in clips for hints in clip.hints or ()]
-    assert hinted == [int(10 < number <= 30) for number in range(50)]
+    assert hinted == [int(16 < number <= 24) for number in range(50)]
 
 
 def test_a_partly_occluded_person_is_found_once_the_one_in_front_is_painted_over() -> None:
-    front, behind = standing(100), standing(130)
-    frames = np.zeros((1, *SIZE, 3), np.uint8)
-    frames[0, 50:70, 97:103] = 255
+    world = World(lambda t: 100, lambda t: 120, clothes=(RED, BLUE))
 
-    def pose(image: UInt8Array, square: Square, *, outline: bool = True) -> Body:
-        joints = front if image.max() == 255 else behind
-        return Body(joints.copy(), 1.0, OUTLINE + joints[33, :2])
+    def pose(image: UInt8Array, square: Square) -> Body:
+        return Body(standing(100 if (image == RED).all(-1).sum() > 200 else 120), 1.0)
 
-    boxes = np.array([[*box_of(front), 0.5], [*box_of(behind), 0.4]], np.float32)
-    (clip,) = People(lambda frame: boxes, pose).stream([Clip(frames, 0, (Fraction(0),))])
+    (clip,) = People(world.detect, pose).stream(world.frames(1))
     assert clip.people is not None
-    assert [person.joints[0, 0] for person in clip.people[0]] == [100, 130]
+    assert [(person.joints[0, 0], person.has_pose) for person in clip.people[0]] == [(100, True), (120, True)]
 
 
-def test_a_newcomer_does_not_take_the_number_of_an_occluded_person_who_is_still_detected() -> None:
-    front, newcomer = (lambda t: 222), (lambda t: 140 if t >= 30 else None)
-    detected, posed = World(lambda t: 200, front, newcomer), World(lambda t: 200 if t < 15 else None, front, newcomer)
-    clip = list(People(detected.detect, posed.pose).stream(detected.frames(31)))[-1]
-    assert clip.people is not None
-    assert {each.number: round(each.joints[0, 0]) for each in clip.people[-1]} == {1: 200, 2: 222, 3: 140}
+def test_people_without_a_pose_are_tracked_by_their_outlines() -> None:
+    world = World(lambda t: 60 + 3 * t)
+    clips = People(world.detect, lambda image, square: Body(standing(0), 0.0)).stream(world.frames(21))
+    (person,) = [frame for clip in clips for frame in clip.people or ()][-1]
+    assert (person.number, person.has_pose) == (1, False)
+    (outline,) = person.outlines
+    assert [*outline.min(0), *outline.max(0)] == pytest.approx([104, 10, 136, 110], abs=4)
+
+
+def meeting(*clothes: tuple[int, int, int]) -> list[dict[int, Person]]:
+    """Two people walk up to each other, stand in the same place for a second, and return."""
+
+    def distance(t: int) -> int:
+        return 4 * max(0, abs(t - 35) - 10)
+
+    return World(lambda t: 200 - distance(t), lambda t: 200 + distance(t), clothes=clothes).found(70)
+
+
+def test_people_who_have_met_are_told_apart_by_their_clothes() -> None:
+    first, *_, last = meeting(RED, BLUE)
+    assert {n: (round(each.joints[0, 0]), each.rivals) for n, each in last.items()} == {1: (104, ()), 2: (296, ())}
+    assert first[1].joints[0, 0] < first[2].joints[0, 0]
+
+
+def test_people_in_the_same_clothes_who_have_met_may_be_each_other() -> None:
+    found = meeting(RED, RED)
+    assert [each.rivals for each in found[10].values()] == [(), ()]
+    assert {number: list(dict(each.rivals)) for number, each in found[-1].items()} == {1: [2], 2: [1]}
+
+
+def test_people_in_the_same_clothes_who_stand_side_by_side_are_not_in_doubt() -> None:
+    assert not any(each.rivals for each in World(lambda t: 180, lambda t: 212).found(40)[-1].values())
+
+
+def test_somebody_in_other_clothes_does_not_take_the_number_of_one_who_has_gone() -> None:
+    world = World(lambda t: 200 if t < 20 else None, lambda t: 200 if t > 40 else None, clothes=(RED, BLUE))
+    assert set(world.people(60)[-1]) == {2}
+
+
+def test_who_returns_through_the_edge_of_the_frame_may_be_a_stranger() -> None:
+    (person,) = World(lambda t: None if 20 <= t < 45 else 16).found(60)[-1].values()
+    assert (person.number, list(dict(person.rivals))) == (1, [STRANGER])
+
+
+def dialogue(*clothes: tuple[int, int, int], place: int = 100) -> dict[int, Person]:
+    """Shots of one person, of another, and of the first again, at this place. Returns the last frame."""
+    ways = (lambda t: 100 if t < 20 else place if t >= 40 else None), (lambda t: 300 if 20 <= t < 40 else None)
+    return World(*ways, clothes=clothes).found(60, cuts=[20, 40])[-1]
+
+
+def test_a_cut_back_to_the_same_view_keeps_the_number() -> None:
+    assert [(each.number, each.rivals) for each in dialogue(RED, BLUE).values()] == [(1, ())]
+
+
+def test_after_a_cut_people_in_uniforms_or_in_other_places_are_lookalikes() -> None:
+    assert {n: each.lookalikes for n, each in dialogue(RED, RED).items()} == {3: {1, 2}}
+    assert {n: each.lookalikes for n, each in dialogue(RED, BLUE, place=200).items()} == {3: {1}}

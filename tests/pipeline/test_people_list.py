@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import stat
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -15,12 +16,10 @@ from motionveil._core.errors import MotionveilError
 from motionveil.cli.root import run
 from motionveil.people import KnownPeople, People
 from motionveil.pipeline.obfuscation import obfuscate_video
-from motionveil.pipeline.people_list import Appearance, list_people, sheet_of, write_people
-from motionveil.regions import Doubt, Encounters, KeptPeople, Where
+from motionveil.pipeline.people_list import list_people, sheet_of, write_people
+from motionveil.regions import Where
 
 from ..people.test_tracks import World
-from ..regions.test_people import Heads, person
-from ..regions.test_people import film as clips_of
 from .test_obfuscation import read, write
 
 
@@ -73,29 +72,21 @@ def test_a_number_that_nobody_has_is_no_result(tmp_path: Path, capsys: pytest.Ca
     assert [path.name for path in tmp_path.iterdir()] == ["film.mp4"]
 
 
-def test_the_list_tells_when_somebody_would_be_hidden(rng: np.random.Generator) -> None:
-    """Whoever is chosen: the same moments as `KeptPeople` finds."""
-    ways = np.cumsum(rng.normal(0, 8, (40, 5)), axis=0) + 45 * np.arange(5)
-    there = rng.random((40, 5)) > 0.02
-    frames = [
-        tuple(person(n + 1, x) for n, x in enumerate(row) if seen[n]) for row, seen in zip(ways, there, strict=True)
-    ]
-    encounters = Encounters()
-    for time, people in enumerate(frames):
-        encounters.advance(people, Fraction(time))
-    nothing, told = np.zeros((0, 0, 3), np.uint8), 0
-    for chosen in ([1], [2, 4], [1, 2, 3, 4], []):
-        doubts: list[Doubt] = []
-        list(KeptPeople(Heads(), chosen, on_doubt=doubts.append).stream(clips_of(*frames)))
-        found = {int(str(doubt.message).split()[1]): float(doubt.time) for doubt in doubts}
-        hidden = set(range(1, 6)) - set(chosen)
-        for number in chosen:
-            lost, met = encounters.lost.get(number), encounters.met.get(number, {})
-            times = {n: float(time) for n, time in met.items()}
-            each = Appearance(number, 0, 39, 0, (0, 0, 1, 1), nothing, None if lost is None else float(lost), times)
-            assert each.visible_until(hidden) == found.get(number)
-        told += len(found)
-    assert told
+def known_of(world: World, count: int, **options: Any) -> KnownPeople:
+    """The people of a world, at the frame rate of `film`."""
+    known = KnownPeople(world.detect, world.pose)
+    clips = world.frames(count, **options)
+    list(known.stream(replace(c, pts=tuple(Fraction(c.start + n, 25) for n in range(len(c)))) for c in clips))
+    return known
+
+
+def test_the_list_tells_who_may_be_mistaken_for_whom(tmp_path: Path) -> None:
+    """Two people in the same clothes meet, and one of them is seen again after a cut."""
+    world = World(lambda t: 200 if t < 80 else 50, lambda t: 200 + 4 * max(0, abs(t - 35) - 10) if t < 80 else None)
+    one, two, three = list_people(film(tmp_path / "film.mp4", 90), people=known_of(world, 90, cuts=[80]))
+    assert (list(one.met), list(two.met), three.met) == ([2], [1], {})
+    assert 0.6 < one.met[2] < 2.2
+    assert (one.lost, one.lookalikes, three.lookalikes) == (None, [], [1, 2])
 
 
 def test_people_who_are_known_are_not_looked_for_again(tmp_path: Path) -> None:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 
 import motionveil
 from motionveil._core.errors import OptionError
-from motionveil._core.types import Clip, Float32Array, Part, Person, Point, UInt8Array
-from motionveil.people.body import box_of, occupied
+from motionveil._core.types import STRANGER, Clip, Float32Array, Part, Person, Point, UInt8Array
+from motionveil.detection.people import Segmentation
+from motionveil.people.body import occupied
 from motionveil.regions import Doubt, Everybody, HeadSaliency, KeptPeople, Pick, TemplateSaliency, Where
 from motionveil.regions.region import Seen
 
@@ -42,6 +44,20 @@ def person(number: int, x: float, *, seen: bool = True) -> Person:
     return Person(number, joints)
 
 
+def segmenting(*people: tuple[int, int], unknown: tuple[int, int] = (0, 0)) -> Callable[[UInt8Array], Segmentation]:
+    """A detector that finds people between these columns, and somebody without a box between those of `unknown`."""
+    masks = np.zeros((len(people) + 1, *SIZE), np.float32)
+    for mask, (left, right) in zip(masks, (*people, unknown), strict=True):
+        mask[8:112, left:right] = 1
+    cells = masks[:, ::4, ::4]
+    return lambda frame: Segmentation(np.zeros((len(people), 5), np.float32), cells[:-1], cells.sum(0))
+
+
+def keeping(heads: Heads, numbers: Sequence[int] = (), **options: Any) -> KeptPeople:
+    """With a detector that finds nobody, unless another one is given."""
+    return KeptPeople(heads, numbers, **{"detector": segmenting(), **options})
+
+
 def shown(region: KeptPeople | Everybody | HeadSaliency, *people: Person) -> Float32Array:
     clip = Clip(np.zeros((1, *SIZE, 3), np.uint8), 0, (Fraction(0),), people=(people,))
     (found,) = region.stream([clip])
@@ -49,8 +65,8 @@ def shown(region: KeptPeople | Everybody | HeadSaliency, *people: Person) -> Flo
 
 
 def test_one_person_is_shown_whole_and_nobody_else() -> None:
-    found = shown(KeptPeople(Heads(Point(60, 17)), [1]), person(1, 60), person(2, 180))
-    body = occupied([person(1, 60)], SIZE, margin=0.6)
+    found = shown(keeping(Heads(Point(60, 17)), [1]), person(1, 60), person(2, 180))
+    body = occupied([person(1, 60)], SIZE, margin=0.8)
     assert found[20:105, 60].min() == 1
     assert found[~body].max() < 0.05
     assert found[:, 120:].max() == 0
@@ -58,36 +74,41 @@ def test_one_person_is_shown_whole_and_nobody_else() -> None:
 
 def test_everybody_but_one_is_shown() -> None:
     heads = Heads(Point(60, 17), Point(180, 17))
-    found = shown(KeptPeople(heads, [1], others=True), person(1, 60), person(2, 180), person(3, 180, seen=False))
+    found = shown(keeping(heads, [1], others=True), person(1, 60), person(2, 180), person(3, 180, seen=False))
     assert found[:, :120].max() == 0
     assert found[60, 180] == 0  # somebody else is behind them
 
 
-def test_what_is_near_to_others_stays_hidden() -> None:
-    apart = shown(KeptPeople(Heads(), [1]), person(1, 60), person(2, 180))
-    touching = shown(KeptPeople(Heads(), [1]), person(1, 60), person(2, 85))
-    assert touching.sum() < 0.8 * apart.sum()
-    assert touching[:, 75:].max() == 0
+def test_of_two_who_touch_only_one_is_shown() -> None:
+    found = shown(keeping(Heads(), [1], detector=segmenting((44, 72), (72, 100))), person(1, 60), person(2, 85))
+    assert found[20:100, 40:60].min() == 1
+    assert found[:, 71:].max() == 0
 
 
-def test_a_head_of_nobody_known_stays_hidden() -> None:
-    found = shown(KeptPeople(Heads(Point(60, 17), Point(74, 50)), [1]), person(1, 60))
-    assert found[17, 60] == 1
-    assert found[50, 74] == 0
-
-
-def test_the_body_below_a_head_of_nobody_known_stays_hidden() -> None:
+def test_somebody_who_is_neither_detected_nor_tracked_stays_hidden_beside_them() -> None:
     alone, beside = (
-        shown(KeptPeople(Heads(Point(60, 17), *heads), [1]), person(1, 60)) for heads in ((), (Point(90, 17),))
+        shown(keeping(Heads(), [1], detector=segmenting((44, 76), unknown=other)), person(1, 60))
+        for other in ((0, 0), (76, 84))
     )
-    assert alone[60, 82] == 1
-    assert beside[60, 82] == 0  # perhaps a sleeve of the other one
+    assert alone[60, 80] == 1
+    assert beside[:, 75:].max() == 0
     assert beside[60, 56] == 1
 
 
+def test_two_who_are_segmented_as_one_are_both_hidden() -> None:
+    assert shown(keeping(Heads(), [1], detector=segmenting((44, 96))), person(1, 60), person(2, 80)).max() == 0
+
+
+def test_a_second_head_on_their_silhouette_stays_hidden() -> None:
+    found = shown(keeping(Heads(Point(60, 17), Point(68, 50)), [1], detector=segmenting((44, 76))), person(1, 60))
+    assert found[17, 60] == 1
+    assert found[44:57, 63:74].max() == 0
+
+
 def test_who_is_behind_somebody_stays_hidden() -> None:
-    assert shown(KeptPeople(Heads(), [1]), person(1, 60, seen=False)).max() == 0
-    assert shown(KeptPeople(Heads(), [1])).max() == 0
+    found = shown(keeping(Heads(), [1], detector=segmenting((44, 76))), person(1, 62, seen=False), person(2, 60))
+    assert found.max() == 0
+    assert shown(keeping(Heads(), [1])).max() == 0
 
 
 def test_numbers_are_kept_in_records() -> None:
@@ -120,39 +141,32 @@ def test_heads_are_covered_whole_and_hands_and_collars_are_not(monkeypatch: pyte
     assert found[56:64, 177:183].min() == 1  # the face of somebody whom nobody else has found
 
 
-def test_who_met_somebody_hidden_or_was_lost_stays_hidden() -> None:
-    """Their number may be that of the other one from then on."""
-    apart_, together = (person(1, 60), person(2, 180)), (person(1, 60), person(2, 65))
-    for meeting in (together, (person(2, 180),), (person(1, 60, seen=False), person(2, 180))):
-        doubts: list[Doubt] = []
-        people = (apart_, meeting, apart_)
-        clip = Clip(np.zeros((3, *SIZE, 3), np.uint8), 0, tuple(map(Fraction, range(3))), people=people)
-        (found,) = KeptPeople(Heads(), [1], on_doubt=doubts.append).stream([clip])
-        assert [float(each.max()) for each in found] == [1, 0, 0]
-        assert len(doubts) == 1
-    (found,) = KeptPeople(Heads(), [1, 2]).stream([clip])  # nobody is hidden whom they could be
-    assert found[0].max() == 1
+def in_doubt(time: float, rival: int = 2) -> tuple[Person, Person]:
+    """Two people, of whom the first may have been exchanged with a rival at this time."""
+    return person(1, 60)._replace(rivals=((rival, time),)), person(2, 180)
 
 
-def dressed(*people: tuple[Person, tuple[int, int, int]]) -> tuple[UInt8Array, tuple[Person, ...]]:
-    """A frame (H, W, 3) with people in clothes of these colours."""
-    frame = np.full((*SIZE, 3), 128, np.uint8)
-    for each, colour in people:
-        frame[occupied([each], SIZE, margin=0.1)] = colour
-    return frame, tuple(each for each, _ in people)
+@pytest.mark.parametrize("options", [{"numbers": [1]}, {"numbers": [2], "others": True}])
+@pytest.mark.parametrize("rival", [2, STRANGER])
+def test_who_may_be_somebody_else_is_hidden_until_they_are_recognised(options: dict[str, Any], rival: int) -> None:
+    certain, doubts = (person(1, 60), person(2, 180)), list[Doubt]()
+    clips = film(certain, in_doubt(1, rival), in_doubt(1, rival), certain)
+    found = keeping(Heads(), **options, on_doubt=doubts.append).stream(clips)
+    assert [float(each.max()) for each in found] == [1, 0, 0, 1]
+    assert [doubt.message for doubt in doubts] == ["person 1 is hidden from 1.0 s on, until they are recognised"]
 
 
-def test_who_met_somebody_hidden_is_shown_while_their_clothes_tell() -> None:
-    red, blue = (200, 30, 30), (30, 30, 200)
-    apart_ = dressed((person(1, 60), red), (person(2, 180), blue))
-    near = dressed((person(2, 76), blue), (person(1, 60), red))
-    exchanged = dressed((person(1, 60), blue), (person(2, 180), red))
-    frames, people = zip(*[apart_] * 6, *[near] * 6, *[exchanged] * 6, *[apart_] * 8, strict=True)
-    clip = Clip(np.stack(frames), 0, tuple(Fraction(t, 10) for t in range(len(frames))), people=people)
-    doubts: list[Doubt] = []
-    (found,) = KeptPeople(Heads(), [1], on_doubt=doubts.append).stream([clip])
-    is_shown = [float(each.max()) > 0 for each in found]
-    assert is_shown == [True] * 12 + [False] * 10 + [True] * 4
+def test_two_who_may_be_each_other_can_both_stay_visible() -> None:
+    assert shown(keeping(Heads(), [1, 2]), *in_doubt(0))[60, [60, 180]].min() == 1
+
+
+def test_who_looks_like_the_one_to_hide_is_hidden_too() -> None:
+    """After a cut, the one to hide may have a new number."""
+    later, doubts = person(3, 60)._replace(lookalikes=frozenset({1})), list[Doubt]()
+    assert shown(keeping(Heads(), [1], others=True, on_doubt=doubts.append), later).max() == 0
+    assert [doubt.message for doubt in doubts] == ["person 3 is hidden from 0.0 s on, as they may be person 1"]
+    assert shown(keeping(Heads(), [2], others=True), later).max() == 1
+    assert shown(keeping(Heads(), [3]), later).max() == 1
 
 
 def film(*frames: tuple[Person, ...]) -> list[Clip]:
@@ -162,7 +176,7 @@ def film(*frames: tuple[Person, ...]) -> list[Clip]:
 
 def test_who_was_clicked_is_shown_from_then_on_until_the_end() -> None:
     both = (person(1, 60), person(2, 180))
-    kept = KeptPeople(Heads(), picks=[Pick(180, 60, 1, 3)])
+    kept = keeping(Heads(), picks=[Pick(180, 60, 1, 3)])
     left, right = zip(
         *((each[0, :, :120].max(), each[0, :, 120:].max()) for each in kept.stream(film(*[both] * 4))), strict=True
     )
@@ -170,10 +184,11 @@ def test_who_was_clicked_is_shown_from_then_on_until_the_end() -> None:
 
 
 def test_who_is_clicked_again_after_a_doubt_is_shown_again() -> None:
-    apart_, together = (person(1, 60), person(2, 180)), (person(1, 60), person(2, 65))
-    clips = film(apart_, together, apart_, apart_)
-    kept = KeptPeople(Heads(), picks=[Pick(60, 60), Pick(60, 60, 3)])
-    assert [float(each.max()) for each in kept.stream(clips)] == [1, 0, 0, 1]
+    """Until the next meeting. Whoever is recognised by that number afterwards need not be the one who was clicked."""
+    certain = (person(1, 60), person(2, 180))
+    clips = film(certain, in_doubt(1), in_doubt(1), in_doubt(1), in_doubt(1), in_doubt(5), certain)
+    kept = keeping(Heads(), picks=[Pick(60, 60), Pick(60, 60, 3)])
+    assert [float(each.max()) for each in kept.stream(clips)] == [1, 0, 0, 1, 1, 0, 0]
 
 
 @pytest.mark.parametrize(
@@ -187,7 +202,7 @@ def test_who_is_clicked_again_after_a_doubt_is_shown_again() -> None:
 )
 def test_a_click_on_nobody_is_refused(pick: Pick, says: str) -> None:
     with pytest.raises(OptionError, match=says):
-        list(KeptPeople(Heads(), picks=[pick]).stream(film((person(1, 60),))))
+        list(keeping(Heads(), picks=[pick]).stream(film((person(1, 60),))))
 
 
 @pytest.mark.data
@@ -222,15 +237,3 @@ def test_who_cannot_be_seen_clearly_for_a_moment_stays_covered() -> None:
     assert opacity[0].max() == 1
     np.testing.assert_array_equal(opacity[0], opacity[1])
     assert opacity[2].max() == 0
-
-
-def test_a_doubtful_pose_in_a_crowd_stays_hidden_until_it_is_detected_clearly() -> None:
-    kept, doubts = person(1, 60), list[Doubt]()
-    hints = tuple(
-        np.array([[*box_of(kept.joints), score], [70, 10, 100, 50, 0.35]], np.float32) for score in (0.3, 0.3, 0.6, 0.3)
-    )
-    times = tuple(map(Fraction, range(4)))
-    clip = Clip(np.zeros((4, *SIZE, 3), np.uint8), 0, times, people=((kept,),) * 4, hints=hints)
-    (found,) = KeptPeople(Heads(), [1], on_doubt=doubts.append).stream([clip])
-    assert [float(each.max()) for each in found] == [0, 0, 1, 1]
-    assert len(doubts) == 1

@@ -5,14 +5,12 @@ from __future__ import annotations
 import io
 import time
 import zipfile
-from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from motionveil.people import KnownPeople
 from motionveil.pipeline.people_list import list_people
 from motionveil.regions import Where
 from motionveil.studio.cast import keep_cast, read_cast
@@ -20,6 +18,7 @@ from motionveil.studio.cast import keep_cast, read_cast
 from ..people.test_tracks import World
 from ..pipeline.test_obfuscation import read, write
 from ..pipeline.test_people_list import film as film_of
+from ..pipeline.test_people_list import known_of
 from .conftest import ONLY_AN_AREA, Visitor, moving
 from .test_projects import picture
 
@@ -69,24 +68,16 @@ def test_what_is_shown_before_is_what_is_made(studio: Visitor, juggler: Path, tm
     assert np.abs(made[5].astype(int) - results["only"])[body].mean() < 12
 
 
-def test_a_frame_shows_what_came_of_the_frames_before(tmp_path: Path) -> None:
-    """Two people meet. From then on, both are hidden if one of them is."""
-    world = World(lambda t: 60 + 4 * t, lambda t: 340 - 4 * t)
-    source, folder = film_of(tmp_path / "film.mp4", 70), tmp_path / "people"
-    known = KnownPeople(world.detect, world.pose)
-    clips = world.frames(70)
-    list(
-        known.stream(replace(each, pts=tuple(Fraction(each.start + n, 25) for n in range(len(each)))) for each in clips)
-    )
-    keep_cast(folder, known, list_people(source, people=known))
-    cast = read_cast(folder)
-    (met,) = cast.people[1].met.values()
-    assert 1 < met < 2
+def test_a_moment_concerns_somebody_visible_only_while_they_are_certain(tmp_path: Path) -> None:
+    """Two people in the same clothes meet. From then on, both are hidden if one of them is."""
+    known = known_of(World(lambda t: 200, lambda t: 200 + 4 * max(0, abs(t - 45) - 10)), 90)
+    keep_cast(tmp_path / "people", known, list_people(film_of(tmp_path / "film.mp4", 90), people=known))
+    cast, box = read_cast(tmp_path / "people"), (184, 10, 32, 100)
+    assert list(cast.people[1].met) == [2]
     for where in (Where(only_people=(2,)), Where(keep_people=(1,))):
-        for start, end, shown in ((0.0, 0.1, (1,)), (met - 0.1, met + 0.1, (1,)), (met, met + 0.1, ()), (2.5, 2.6, ())):
-            now = cast.within(where, start, end)
-            assert (now.keep_people, now.only_people) == (shown, ())
-    assert cast.within(Where(keep_people=(1, 2)), met, met).keep_people == (1, 2)
+        assert cast.person_in(box, Fraction(0), where) == (1, True)
+        assert cast.person_in(box, Fraction(7, 2), where) == (1, False)
+    assert cast.person_in(box, Fraction(7, 2), Where(keep_people=(1, 2))) == (1, True)
 
 
 def test_a_run_does_not_wait_for_the_search(studio: Visitor, tmp_path: Path, rng: np.random.Generator) -> None:

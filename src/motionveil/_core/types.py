@@ -38,23 +38,34 @@ class Part(IntEnum):
     OBJECT = 9  # found by an object detector
 
 
+STRANGER = 0
+"""Among the `rivals` of a person: somebody who has no number."""
+
+
 class Person(NamedTuple):
     """A person in a frame.
 
     Attributes:
-        number: From 1, unique in the video. The same in all frames of a scene.
+        number: From 1, unique in the video. The same in all frames of a scene, and after a cut back to the same view.
         joints: (33, 4) float32: x, y and z in pixels of the frame, and visibility in [0, 1], 0 for estimated joints.
             Smaller z is nearer to the camera. The 33 joints are those of BlazePose in its order, from the nose to the
             toes.
-        outlines: Silhouettes just before and just after this frame: polygons (n, 2), x and y in pixels of the frame.
-            Empty if unknown.
+        outlines: Their visible parts just before and just after this frame: polygons (n, 2), x and y in pixels of the
+            frame. Empty if unknown.
         stand_in: (33, 4) float32, joints to draw instead of `joints`; None to draw those.
+        has_pose: Whether joints were found. If not, they are those of somebody who stands upright in their box.
+        rivals: People with whom they may have been exchanged since they were last recognised: pairs of a number and
+            the latest time at which that may have happened, in seconds.
+        lookalikes: Numbers of earlier people who may be the same person, for example before a cut.
     """
 
     number: int
     joints: Float32Array
     outlines: tuple[Float32Array, ...] = ()
     stand_in: Float32Array | None = None
+    has_pose: bool = True
+    rivals: tuple[tuple[int, float], ...] = ()
+    lookalikes: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True, repr=False)

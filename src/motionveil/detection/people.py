@@ -1,4 +1,4 @@
-"""The embedded networks for people: a detector on top of the parts encoder, and BlazePose.
+"""The embedded networks for people: instance segmentation on top of the parts encoder, and BlazePose.
 
 Boxes are (x0, y0, x1, y1) in pixels.
 """
@@ -18,13 +18,16 @@ from .features import ASSETS, ENCODER_PATH, fitting_size
 DETECTOR_PATH = ASSETS / "people_detector.onnx"
 FEATURES = ("near", "middle", "far", "fused")  # intermediate outputs of the encoder, with strides 8, 16, 32 and 8
 _STRIDE, _MULTIPLE = 8, 32
-_SAME = 0.55  # IoU threshold for duplicate boxes
+BOX_WEIGHT = 6.0  # weight of the overlap of boxes against the squared distance of embeddings, as in training
+_SAME = 1.5  # minimum `_affinity` of two peaks of one person
+_NOBODY = -1.0  # the affinity with which somebody who was not detected competes for each cell
+_FAINT = 0.02  # probability of people below which a cell has no owner
+_SEGMENTED = 0.2  # minimum score of a person with a mask
+_OUTLINE, _FINER = 0.45, 2  # probability at the outline of a person, and the factor by which masks are enlarged for it
 
 POSE_PATH = ASSETS / "pose_landmark_full.tflite"
 _SIDE = 256  # network input size, in pixels
 _ROOM = 1.25  # side of the square around a person, relative to the person
-_INSIDE = -1.0  # segmentation logit threshold; negative, to include uncertain pixels
-_VERTICES = 64  # maximum vertices per outline
 _MIDDLE, _RIM = 33, 34  # auxiliary keypoints: the hip centre, and a point above it on the body's bounding circle
 
 
@@ -47,8 +50,31 @@ def non_maximum_suppression(boxes: Float32Array, same: float) -> Float32Array:
     return boxes[kept].astype(np.float32).reshape(-1, boxes.shape[1])
 
 
+class Segmentation(NamedTuple):
+    """The people in a frame, by descending score. Maps lie on a grid that spans the frame.
+
+    Attributes:
+        boxes: (n, 5) float32: x0, y0, x1, y1 in pixels, and a score from 0 to 1.
+        masks: (m, h, w) float32: the probability that a cell shows each of the first m people. The others are too
+            uncertain to have a mask.
+        somebody: (h, w) float32: the probability that it shows anybody, with or without a box.
+    """
+
+    boxes: Float32Array
+    masks: Float32Array
+    somebody: Float32Array
+
+    def outlines(self, index: int, size: tuple[int, int]) -> tuple[Float32Array, ...]:
+        """Polygons (n, 2) around the visible parts of a person, in pixels of a frame of (height, width)."""
+        if index >= len(self.masks):
+            return ()
+        cells = np.array(self.somebody.shape) * _FINER
+        mask = ops.resize_map(self.masks[index], (cells[0], cells[1])) >= _OUTLINE
+        return tuple((each + 0.5) * (size / cells)[::-1].astype(np.float32) - 0.5 for each in ops.outlines_of(mask))
+
+
 class PersonDetector:
-    """Detects people at least a tenth as tall as `short_side`, the network's input size in pixels.
+    """Detects and segments people at least a tenth as tall as `short_side`, the network's input size in pixels.
 
     threads: see `load_network`.
     """
@@ -64,33 +90,47 @@ class PersonDetector:
         other.short_side = short_side
         return other
 
-    def __call__(self, frame: UInt8Array, least: float = 0.2) -> Float32Array:
-        """Detect people in a frame (H, W, 3) uint8 RGB.
-
-        Returns (n, 5) float32: x0, y0, x1, y1 in pixels, and a score from `least` to 1.
-        """
+    def __call__(self, frame: UInt8Array, least: float = 0.2) -> Segmentation:
+        """Find the people with a score of at least `least` in a frame (H, W, 3) uint8 RGB."""
         height, width = frame.shape[:2]
         scale = min(self.short_side / min(height, width), 3 * self.short_side / max(height, width))
         size = fitting_size(height * scale, width * scale, _MULTIPLE)
-        (found,) = self._detector(*self._encoder(ops.to_host(ops.resize_image(frame, size))[None]))
-        boxes = decoded(ops.to_host(found)[0], least)
-        boxes[:, :4] *= np.array([width / size[1], height / size[0]] * 2, np.float32)
-        boxes[:, :4] = boxes[:, :4].clip(0, [width, height, width, height])
-        return boxes
+        (output,) = self._detector(*self._encoder(ops.to_host(ops.resize_image(frame, size))[None]))
+        found = decoded(ops.to_host(output)[0], least)
+        factors = np.array([width / size[1], height / size[0]] * 2, np.float32)
+        found.boxes[:, :4] = (found.boxes[:, :4] * factors).clip(0, [width, height, width, height])
+        return found
 
 
-def decoded(found: Float32Array, least: float) -> Float32Array:
-    """Decode the output of the detector into boxes (n, 5) in pixels of its input, by descending score.
+def decoded(output: Float32Array, least: float) -> Segmentation:
+    """Decode the output of the detector. Boxes are in pixels of its input.
 
-    found: (5, h, w), the probability that a cell contains the centre of a person, and the distances from there to the
-    left, top, right and bottom of their box.
+    output: (14, h, w). For each cell: the score as the centre of a person; the distances to the left, top, right and
+    bottom of the box of the person that it shows; the logit that it shows anybody; and an embedding.
     """
-    heat = found[0]
-    rows, columns = np.nonzero((heat >= least) & (heat >= ops.dilate(heat, 1.0)))
-    middles = np.stack([columns, rows], 1) * _STRIDE + (_STRIDE - 1) / 2
-    left, top, right, bottom = found[1:, rows, columns]
-    boxes = np.column_stack([middles - np.stack([left, top], 1), middles + np.stack([right, bottom], 1)])
-    return non_maximum_suppression(np.column_stack([boxes, heat[rows, columns]]), _SAME)
+    heat, somebody = output[0], 1 / (1 + np.exp(-output[5].clip(-30, 30)))
+    centres = ops.pixel_grid(*heat.shape) * _STRIDE + (_STRIDE - 1) / 2
+    channels = np.moveaxis(output, 0, -1)
+    cells = np.concatenate([centres - channels[..., 1:3], centres + channels[..., 3:5], channels[..., 6:]], -1)
+    is_peak = (heat >= least) & (heat >= ops.dilate(heat, 1.0))
+    order = np.argsort(-heat[is_peak], kind="stable")
+    peaks, scores = cells[is_peak][order], heat[is_peak][order]
+    is_kept = np.ones(len(peaks), bool)
+    for index, peak in enumerate(peaks):
+        if is_kept[index]:
+            is_kept[index + 1 :] &= _affinity(peak, peaks[index + 1 :]) < _SAME
+    peaks, scores = peaks[is_kept], scores[is_kept]
+    masks = np.zeros(((scores >= _SEGMENTED).sum(), *heat.shape), np.float32)
+    if len(masks):
+        has_owner = somebody >= _FAINT
+        weights = np.exp([_affinity(peak, cells[has_owner]) for peak in peaks[: len(masks)]])
+        masks[:, has_owner] = somebody[has_owner] * weights / (weights.sum(0) + np.exp(_NOBODY))
+    return Segmentation(np.column_stack([peaks[:, :4], scores]), masks, somebody)
+
+
+def _affinity(cell: Float32Array, cells: Float32Array) -> Float32Array:
+    """The logits (n,) that cells (n, 12) show the same person as another (12,), from their boxes and embeddings."""
+    return np.asarray(BOX_WEIGHT * overlap(cell, cells) - ((cells[:, 4:] - cell[4:]) ** 2).sum(1), np.float32)
 
 
 class Square(NamedTuple):
@@ -128,43 +168,33 @@ class Body(NamedTuple):
         joints: (35, 4) float32: x, y and z in pixels of the image, and visibility in [0, 1]; 33 joints, see `Person`,
             and two points for `Square.of`.
         certainty: Confidence that the square shows a person, in [0, 1].
-        outline: (n, 2) float32: a polygon around the person, in pixels of the image; (0, 2) if not requested.
     """
 
     joints: Float32Array
     certainty: float
-    outline: Float32Array
 
 
 class PoseEstimator:
-    """BlazePose: joints and outline of the person in a square of an image. threads: see `load_network`.
+    """BlazePose: joints of the person in a square of an image. threads: see `load_network`.
 
     Bazarevsky et al., *On-device Real-time Body Pose Tracking*, 2020.
     """
 
     def __init__(self, *, threads: int | None = None) -> None:
-        joints, outline = ("Identity", "Identity_1"), ("Identity_2",)
-        self._network = load_network(FileSource.read(POSE_PATH, joints), threads=threads)
-        self._network_of_outlines = load_network(FileSource.read(POSE_PATH, joints + outline), threads=threads)
+        self._network = load_network(FileSource.read(POSE_PATH, ("Identity", "Identity_1")), threads=threads)
 
-    def __call__(self, image: UInt8Array, square: Square, *, outline: bool = True) -> Body:
-        """Estimate the pose of the person in a square of an image (H, W, 3) uint8 RGB.
-
-        outline: whether to compute the outline too, which more than doubles the time.
-        """
+    def __call__(self, image: UInt8Array, square: Square) -> Body:
+        """Estimate the pose of the person in a square of an image (H, W, 3) uint8 RGB."""
         scale = square.side / _SIDE
         across, down = np.cos(square.angle) * scale, np.sin(square.angle) * scale
         turned = np.array([[across, -down], [down, across]], np.float32)
         middle = np.array([square.x, square.y], np.float32)
         corner = middle - turned.sum(1) * (_SIDE - 1) / 2
         crop = ops.sample_affine(image, np.column_stack([turned, corner]), (_SIDE, _SIDE))
-        network = self._network_of_outlines if outline else self._network
-        found, certainty, *silhouettes = network(crop[None].astype(np.float32) / 255)
+        found, certainty = self._network(crop[None].astype(np.float32) / 255)
         raw = ops.to_host(found).reshape(-1, 5)[: _RIM + 1]
         joints = np.empty((len(raw), 4), np.float32)
         joints[:, :2] = (raw[:, :2] - _SIDE / 2) @ turned.T + middle
         joints[:, 2] = raw[:, 2] * scale
         joints[:, 3] = 1 / (1 + np.exp(-raw[:, 3].clip(-30, 30)))
-        around = [ops.outline_of(ops.to_host(each)[0, ..., 0] > _INSIDE, _VERTICES) for each in silhouettes]
-        placed = (np.concatenate([*around, np.zeros((0, 2))]) - (_SIDE - 1) / 2) @ turned.T + middle
-        return Body(joints, float(ops.to_host(certainty).ravel()[0]), placed.astype(np.float32))
+        return Body(joints, float(ops.to_host(certainty).ravel()[0]))

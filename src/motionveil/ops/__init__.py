@@ -373,16 +373,10 @@ def draw_shape(labels: UInt8Array, points: npt.NDArray[Any], label: int) -> None
         cv2.fillPoly(labels, [np.rint(points * 2**_FRACTION).astype(np.int32)], label, shift=_FRACTION)
 
 
-def outline_of(mask: Mask, count: int) -> Float32Array:
-    """The outline of the largest component of a mask (h, w): `count` vertices (x, y) at equal distances, (count, 2).
-
-    (0, 2) for an empty mask.
-    """
-    outlines, _ = cv2.findContours(mask.astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
-    if not outlines:
-        return np.zeros((0, 2), np.float32)
-    points = max(outlines, key=cv2.contourArea)[:, 0]
-    return points[np.linspace(0, len(points), count, endpoint=False).astype(int)].astype(np.float32)
+def outlines_of(mask: Mask) -> list[Float32Array]:
+    """The outline of each component of a mask (h, w): vertices (x, y), (n, 2), at the centres of its outer pixels."""
+    outlines, _ = cv2.findContours(mask.astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    return [each[:, 0].astype(np.float32) for each in outlines]
 
 
 def pieces(mask: Mask) -> tuple[int, Labels]:

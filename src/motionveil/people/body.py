@@ -21,12 +21,12 @@ EARS, FACE, TRUNK = (7, 8), slice(0, 11), [11, 12, 23, 24]  # face: with nose, e
 _BODY = [0, *TRUNK]  # with the nose
 # Lengths are in torso lengths.
 _AROUND = 0.3  # margin for hair, clothes and shadows around limbs
+_CLOTHES = 0.05  # margin for clothes alone
 _HEAD = 0.17  # half the width of a head
 _SEEN = 0.75  # a person counts as detected if any joint is this visible
 _ARC = np.linspace(np.pi / 2, -np.pi / 2, 9, dtype=np.float32)  # angles at the ends of limbs
 _STEADY = 0.5  # weight of the previous joints for a person at rest
 _STILL = 0.06  # motion at which that weight decays to 1/e
-_CELL = 4  # side of the cells in which silhouettes are compared, in pixels
 _SLIM = 0.31  # width of an upright person, relative to their height
 _UPRIGHT = np.array(
     [
@@ -159,21 +159,22 @@ def occupied(
     mask, limbs = np.zeros(size, np.uint8), body_model()
     for person in people:
         for joints in (person.joints, person.stand_in):
-            if joints is not None:
+            if joints is not None and (person.has_pose or not person.outlines):
                 polygons = limbs.outlines(joints, margin) / cell
                 ops.draw_polygons(mask, polygons[limbs.visible(joints)] if visible else polygons, 1)
         for outline in person.outlines:
-            ops.draw_shape(mask, outline / cell, 1)
+            ops.draw_shape(mask, (outline + 0.5) / cell - 0.5, 1)
     return mask > 0
 
 
-def fraction_within(outline: Float32Array, others: Sequence[Float32Array], size: tuple[int, int]) -> float:
-    """The fraction of a silhouette that lies within others, all given by outlines (n, 2) in an image of this size."""
-    this, those = np.zeros((2, size[0] // _CELL + 1, size[1] // _CELL + 1), np.uint8)
-    ops.draw_shape(this, outline / np.float32(_CELL), 1)
-    for other in others:
-        ops.draw_shape(those, other / np.float32(_CELL), 1)
-    return float((this & those).sum()) / max(1, int(this.sum()))
+def silhouette(person: Person, size: tuple[int, int], cell: float) -> Mask:
+    """Draw a mask (h, w) of the outlines of a person, or else of their limbs. cell: see `occupied`."""
+    if not person.outlines:
+        return occupied([person], size, cell=cell, margin=_CLOTHES)
+    mask = np.zeros(size, np.uint8)
+    for outline in person.outlines:
+        ops.draw_shape(mask, (outline + 0.5) / cell - 0.5, 1)
+    return mask > 0
 
 
 def box_of(joints: Float32Array, image: UInt8Array | None = None) -> Float32Array:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import json
 import zipfile
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
@@ -21,9 +22,9 @@ from .._core.errors import InputError, OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, Float32Array, Person
 from ..detection.frames import groups_of, per_clip
-from .tracking import Detector, FramePeople, OnFound, PeopleNetworks, PeopleTracker, Pose
+from .tracking import DETECTION_INTERVAL, Detector, FramePeople, OnFound, PeopleNetworks, PeopleTracker, Pose
 
-_FORMAT = "motionveil-people-4"
+_FORMAT = "motionveil-people-5"
 _TOLERANCE = Fraction(1, 200)  # timestamp tolerance when a frame is re-read, in seconds
 
 
@@ -66,11 +67,11 @@ class People:
         return other
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Clip]:
-        """Set `people` and `hints` of clips (with `flow_to_previous`). Reads half a second ahead."""
+        """Set `people` and `hints` of clips (with `flow_to_previous`). Reads a fifth of a second ahead."""
 
         def track(clips: Iterable[Clip]) -> Iterator[FramePeople]:
             tracker = PeopleTracker(self._networks, self._on_found)
-            for group in groups_of(clips, self._section):
+            for group in groups_of(clips, self._section, seconds=DETECTION_INTERVAL):
                 yield from tracker.advance(group)
 
         for clip, frames in per_clip(clips, track):
@@ -143,7 +144,11 @@ class KnownPeople(People):
         people = [person for frame in self._frames for person in frame.people]
         hints, hint_ends, hint_indices = _deduplicated([frame.hints for frame in self._frames], 5)
         outlines, ends, outline_indices = _deduplicated([outline for each in people for outline in each.outlines], 2)
-        shown = [[outline_indices[id(outline)] for outline in person.outlines] for person in people]
+        described = [
+            (each.number, [outline_indices[id(outline)] for outline in each.outlines], each.has_pose, each.rivals,
+             sorted(each.lookalikes))
+            for each in people
+        ]  # fmt: skip
         data = io.BytesIO()
         np.savez(
             data,
@@ -153,11 +158,10 @@ class KnownPeople(People):
             hints=hints,
             hint_ends=hint_ends,
             hinted=np.array([hint_indices[id(frame.hints)] for frame in self._frames], np.int64),
-            numbers=np.array([person.number for person in people], np.int64),
+            people=np.frombuffer(json.dumps(described, separators=(",", ":")).encode(), np.uint8),
             joints=np.array([person.joints for person in people], np.float32).reshape(-1, 33, 4),
             outlines=outlines,
             ends=ends,
-            shown=np.array([[*indices, -1, -1][:2] for indices in shown], np.int64).reshape(-1, 2),
         )
         write_file(Path(path), data.getvalue(), private=True)
 
@@ -170,8 +174,15 @@ class KnownPeople(People):
                 if str(data["format"]) != _FORMAT:
                     raise ValueError("another format")
                 outlines = np.split(data["outlines"], data["ends"])
-                shown = [tuple(outlines[i] for i in indices if i >= 0) for indices in data["shown"].tolist()]
-                everybody = list(map(Person, data["numbers"].tolist(), data["joints"], shown))
+                everybody = [
+                    Person(
+                        number, joints, tuple(outlines[index] for index in shown), None, has_pose,
+                        tuple(map(tuple, rivals)), frozenset(lookalikes),
+                    )
+                    for (number, shown, has_pose, rivals, lookalikes), joints in zip(
+                        json.loads(data["people"].tobytes()), data["joints"], strict=True
+                    )
+                ]  # fmt: skip
                 hints = np.split(data["hints"], data["hint_ends"])
                 ends = np.cumsum(data["counts"]).tolist()
                 known._times += [Fraction(*pair) for pair in data["times"].tolist()]
@@ -179,7 +190,7 @@ class KnownPeople(People):
                     known._frames.append(FramePeople(tuple(everybody[start:end]), hints[index]))
             if not len(known._times) == len(known._frames) or (ends and ends[-1] != len(everybody)):
                 raise ValueError("its parts do not fit together")
-        except (OSError, ValueError, KeyError, IndexError, EOFError, ZeroDivisionError, zipfile.BadZipFile) as error:
+        except (OSError, ValueError, TypeError, LookupError, EOFError, ZeroDivisionError, zipfile.BadZipFile) as error:
             raise InputError(f"{path} does not tell who is in a video ({error}); find them anew") from error
         return known
 

@@ -1,4 +1,4 @@
-"""Tracking by detection: finds people in keyframes, estimates their poses in between, and assigns numbers to them."""
+"""Tracking by detection: matches the silhouettes found in keyframes to tracks, and estimates a pose for each."""
 
 from __future__ import annotations
 
@@ -15,82 +15,71 @@ from .. import ops
 from .._core.cores import share_of_cores
 from .._core.types import Float32Array, Person, UInt8Array
 from ..detection.frames import Frame
-from ..detection.people import Body, PersonDetector, PoseEstimator, Square, non_maximum_suppression, overlap
-from .body import (
-    JOINTS,
-    TRUNK,
-    box_of,
-    fraction_within,
-    is_certain,
-    pose_distance,
-    stabilised,
-    torso_of,
-    trunk_distance,
-    upright_in,
-)
+from ..detection.people import Body, PersonDetector, PoseEstimator, Segmentation, Square, overlap
+from .body import JOINTS, TRUNK, box_of, pose_distance, silhouette, stabilised, torso_of, upright_in
+from .identity import Identities, Identity, colour_distance, colours_of
 
 # Detection.
-_SHORT_SIDE = 480  # maximum short side of the images in which poses are estimated, in pixels
-_POSE_INTERVAL = Fraction(1, 10)  # seconds between poses; joints are interpolated in between
-_MIN_CERTAINTY = 0.5  # minimum certainty of a pose
-_MIN_OVERLAP = 0.3  # minimum intersection over union of a detected box and a track
-_CUT_OFF = 0.9  # relative to the frame's height: boxes that end below are cut off by the frame
+DETECTION_INTERVAL = Fraction(1, 5)  # seconds between keyframes
+_SHORT_SIDE, _CELL = 480, 4  # maximum short side of the images in which people are tracked; side of a cell of masks
 _SECOND_INTERVAL, _SMALL_INTERVAL = 1, 3  # seconds between runs of the second detector, and searches for small people
 _SMALL_SIDES = (640, 1280)  # short sides in pixels of the detector's input for small people; the second for images only
-_SMALL = 0.4  # maximum height of small people, relative to the frame
-_HINT, _LIKELY = 0.02, 0.15  # minimum scores of boxes: of hints, and to start or continue a track
-_WEAK, _CLEAR_POSE = 0.2, 0.9  # boxes below this score start a track only with a pose of this certainty
-_OBVIOUS = 0.6  # minimum score of people without a pose, who are small or mostly occluded
-_PAINTED_SIDE = 60  # short side in pixels at which people are painted over
-_PART = 0.7  # minimum fraction of a silhouette within others for it to be a part of another person
+_SMALL = 0.3  # maximum height of small people, relative to the frame
+_SAME_BOX = 0.3  # minimum intersection over union of the boxes of one person from two detectors, or resolutions
+_HINT, _CONTINUE = 0.02, 0.2  # minimum scores: of hints, and to continue a track
+_START, _START_WITHOUT_POSE = 0.3, 0.45  # and to start one
 
-# Tracking. Distances between people are relative to a torso.
-_MAX_NUMBERS = 1000  # people per section of a long video
+# Matching, see `_continuity` and `colour_distance`.
+_MIN_CONTINUITY, _MIN_MATCH = 0.05, 0.4
+_AMBIGUOUS = 0.25  # by how much two tracks must fit their own detections better than each other's
+_OCCLUDED = 0.15  # by how much a missed person must fit the detection of another to be behind them
+_SAME_SIZE = 1.8  # maximum ratio of the heights of two people who may be confused
+_DAMPING = 0.6  # factor on the speed of a person who is missed, per keyframe
+# Seconds for which a missed person is tracked: by their pose; without one; if only the rarer passes find them.
+_POSED, _MISSED, _MISSED_RARELY_SEEN = 3, Fraction(1, 2), Fraction(11, 10)
+
+# Poses.
+_POSE_INTERVAL, _RETRY = Fraction(1, 10), 1  # seconds between poses, and between searches for one that was not found
+_MIN_CERTAINTY = 0.5  # of a pose
 _SAME_POSE = 0.4  # maximum `pose_distance` of two poses of the same person
-_SAME_HEIGHT = 1.3  # maximum ratio of the heights of two boxes of the same person
-_SAME_SIZE = 1.6  # maximum ratio of the torsos of two people who may be confused
-_NEAR = 0.8  # maximum distance of people who may occlude each other, or be confused
-_LOST_SECONDS, _LOST_SPEED = Fraction(3), 2.0  # for which a lost person keeps their number; maximum speed per second
-_OCCLUDED_SECONDS = 1  # for which an occluded person may have moved
-_MAX_MISSED, _MAX_MISSED_WITHOUT_POSE = 6, 2  # consecutive missed detections before a track ends
-_REST = 0.08  # maximum motion of all joints between two poses of a person at rest
-_DAMPING = 0.6  # factor on the speed of an occluded person from one pose to the next
+_REST = 0.08  # maximum motion of all joints between two keyframes of a person at rest, relative to a torso
+_CUT_OFF = 0.9  # relative to the frame's height: boxes that end below are cut off by the frame
+_PAINTED_SIDE = 60  # short side in pixels at which people are painted over
 
-# Re-identification by the colours of clothes.
-_ACROSS = np.linspace(0.25, 0.75, 5, dtype=np.float32)  # sampling positions from the left to the right side of a body
-_SHIRT, _TROUSERS = (0.15, 0.35, 0.55, 0.75), (0.2, 0.4, 0.6)  # the same from shoulders to hips, and from hips to knees
-_LEARNING_RATE = 0.1  # weight of the latest colours in the running average
-_SWITCH_MARGIN = 15.0  # by how much colours must match better after a switch of numbers, in levels of 255
-_UNKNOWN_DIFFERENCE = 40.0  # difference that is assumed for people without known colours
-
-Detector = Callable[[UInt8Array], Float32Array]
-"""Detects people, see `PersonDetector`."""
-Pose = Callable[..., Body]
+Detector = Callable[[UInt8Array], Segmentation | Float32Array]
+"""Detects people, see `PersonDetector`. May return their boxes (n, 5) alone."""
+Pose = Callable[[UInt8Array, Square], Body]
 """Estimates the pose of one person, see `PoseEstimator`."""
 OnFound = Callable[[int, Fraction, Float32Array], None]
 """Called for each person whom only the second detector has found: number, time in seconds, and box (4,) in pixels."""
+
+
+class Found(NamedTuple):
+    """A result of a detector: box (5,) with score, and outlines, see `Person`. source: the pass that found it."""
+
+    box: Float32Array
+    outlines: tuple[Float32Array, ...]
+    source: str
 
 
 class PeopleNetworks:
     """The networks of `People`, loaded on first use."""
 
     def __init__(self, detector: Detector | None, pose: Pose | None, second: Detector | None, *, still: bool) -> None:
-        self._custom, self._pose, self.second, self._still = detector, pose, second, still
+        self._custom, self._pose, self._second, self._still = detector, pose, second, still
 
-    def detect(self, frame: UInt8Array, *, small: bool) -> Float32Array:
-        """Detect whole people: boxes (n, 5), also with very low scores.
+    def detect(self, frame: UInt8Array, *, small: bool, second: bool) -> list[Found]:
+        """Detect people in a frame (H, W, 3), also with very low scores.
 
-        small: detect small people too, which takes five times as long.
+        small: detect small people too, which takes five times as long. second: use the second detector too, if any.
         """
-        if self._custom is not None:
-            return self._custom(frame)
-        found = [self._detector(frame, _HINT)]
-        for short_side in _SMALL_SIDES[: 1 + self._still] if small else ():
+        found = _listed(self._custom(frame) if self._custom else self._detector(frame, _HINT), frame, "usual")
+        for short_side in _SMALL_SIDES[: 1 + self._still] if small and self._custom is None else ():
             if short_side / 2 < min(frame.shape[:2]):
-                boxes = self._detector.at(short_side)(frame, _HINT)
+                more = _listed(self._detector.at(short_side)(frame, _HINT), frame, "small")
                 # Of larger people, only parts are detected at this size.
-                found.append(boxes[boxes[:, 3] - boxes[:, 1] < _SMALL * frame.shape[0]])
-        return non_maximum_suppression(np.concatenate(found), _MIN_OVERLAP)
+                found = _joined(found, [each for each in more if each.box[3] - each.box[1] < _SMALL * len(frame)])
+        return _joined(found, _listed(self._second(frame), frame, "second")) if second and self._second else found
 
     @cached_property
     def _detector(self) -> PersonDetector:
@@ -101,81 +90,99 @@ class PeopleNetworks:
         return self._pose or PoseEstimator(threads=share_of_cores(2))
 
 
-@dataclass
+def _listed(found: Segmentation | Float32Array, frame: UInt8Array, source: str) -> list[Found]:
+    if not isinstance(found, Segmentation):
+        return [Found(box, (), source) for box in found]
+    size = frame.shape[0], frame.shape[1]
+    return [Found(box, found.outlines(index, size), source) for index, box in enumerate(found.boxes)]
+
+
+def _joined(found: list[Found], more: list[Found]) -> list[Found]:
+    """Add the results of another pass. Of a person whom both have found, the higher score counts."""
+    joined, boxes = list(found), np.array([each.box for each in found], np.float32).reshape(-1, 5)
+    for new in more:
+        overlaps = overlap(new.box, boxes)
+        if overlaps.max(initial=0) < _SAME_BOX:
+            joined.append(new)
+        elif new.box[4] > (known := joined[index := int(overlaps.argmax())]).box[4]:
+            # Each detection stands for one person only, so that a neighbour is not merged with it too.
+            is_clear = known.box[4] >= _START_WITHOUT_POSE
+            joined[index] = known if is_clear else new._replace(outlines=new.outlines or known.outlines)
+            boxes[index, :4] = 0
+    return joined
+
+
+@dataclass(eq=False)
+class Detection:
+    """A person in a keyframe, in pixels of the image in which people are tracked.
+
+    Attributes:
+        box: See `Found`, as for `outlines` and `source`.
+        mask: (h, w), their cells.
+        colours: See `colours_of`.
+    """
+
+    box: Float32Array
+    outlines: tuple[Float32Array, ...]
+    source: str
+    mask: ops.Mask
+    colours: Float32Array
+
+    @classmethod
+    def of(cls, found: Found, factors: Float32Array, cells: UInt8Array) -> Detection:
+        """Describe a result. factors: (x, y), from the frame to the image. cells: their colours, (h, w, 3)."""
+        box, outlines = found.box * np.array([*factors, *factors, 1], np.float32), found.outlines
+        outlines = tuple(each * factors for each in outlines)
+        mask = silhouette(Person(0, upright_in(box), outlines), (cells.shape[0], cells.shape[1]), _CELL)
+        # The cells on the outline are partly background.
+        inner = ~ops.dilate_mask(~mask, 1)
+        return cls(
+            box, outlines, found.source, mask, colours_of(cells, inner if 2 * inner.sum() > mask.sum() else mask)
+        )
+
+    @property
+    def centre(self) -> Float32Array:
+        return (self.box[:2] + self.box[2:4]) / 2
+
+
+@dataclass(eq=False)
 class Track:
     """A tracked person.
 
     Attributes:
-        time: Seconds, of the latest joints.
-        joints: See `Body`, by the index of the frame in the current group; -1 is the last frame of the previous one.
-        outlines: See `Body`, likewise.
+        detection: Their latest one.
+        seen: Its time in seconds.
+        shift: (x, y), pixels by which they are assumed to have moved since.
         speed: (x, y) in pixels per second.
-        has_pose: Whether a pose was found. Without one, the person is assumed to be upright in their box.
-        missed: Number of consecutive detections that missed the person.
-        is_occluded: Whether somebody is in front of them, so that the joints are extrapolated.
-        colours: Of their clothes, see `clothes_colours`.
-        is_recognised: Whether `colours` were compared since the person was last near somebody.
-        is_at_rest: Whether the next pose can be skipped.
+        joints: See `Body`, by the index of the frame in the current group; -1 is the last frame of the previous one.
+        posed: Time at which a pose was last found; None if they are assumed to be upright in their box.
+        searched: Time of the last search for a pose.
+        earlier: How they were described in the last frame of the previous group.
     """
 
-    number: int
-    time: Fraction
-    joints: dict[int, Float32Array]
-    outlines: dict[int, Float32Array] = field(default_factory=dict)
+    identity: Identity
+    detection: Detection
+    seen: Fraction
+    shift: Float32Array = field(default_factory=lambda: np.zeros(2, np.float32))
     speed: Float32Array = field(default_factory=lambda: np.zeros(2, np.float32))
-    has_pose: bool = True
-    missed: int = 0
-    is_occluded: bool = False
-    colours: Float32Array | None = None
-    is_recognised: bool = False
-    is_at_rest: bool = False
+    joints: dict[int, Float32Array] = field(default_factory=dict)
+    posed: Fraction | None = None
+    searched: Fraction | None = None
+    earlier: Person | None = None
 
     @property
-    def last(self) -> Float32Array:
-        """The latest joints."""
-        return self.joints[max(self.joints)]
-
-    def predict(self, time: Fraction) -> Float32Array:
-        """Extrapolate the joints with constant velocity."""
-        moved = self.last.copy()
-        moved[:, :2] += self.speed * np.float32(time - self.time)
-        moved[:, 3] = 0
-        return moved
-
-    def update(
-        self, index: int, time: Fraction, joints: Float32Array | None, outline: Float32Array | None = None
-    ) -> None:
-        """Add joints and an outline. Joints are None while the person is occluded."""
-        if joints is not None and outline is not None and len(outline):
-            self.outlines[index] = outline
-        self.is_occluded = joints is None
-        if joints is None:
-            joints, speed = self.predict(time), _DAMPING * self.speed
-        else:
-            moved = (joints - self.last)[:JOINTS, :2]
-            self.is_at_rest = float(np.linalg.norm(moved, axis=1).max()) < _REST * torso_of(joints)
-            speed = (self.speed + moved[TRUNK].mean(0) / np.float32(max(time - self.time, _POSE_INTERVAL / 4))) / 2
-        self.joints[index], self.speed, self.time = joints, speed, time
-
-    def is_tracked(self, index: int) -> bool:
-        """Whether the track includes a frame, and was not missed too often."""
-        return index in self.joints and self.missed <= (_MAX_MISSED if self.has_pose else _MAX_MISSED_WITHOUT_POSE)
+    def box(self) -> Float32Array:
+        """Their assumed box, (4,)."""
+        return self.detection.box[:4] + np.tile(self.shift, 2)
 
     def at(self, index: int) -> Float32Array | None:
         """The joints in a frame, interpolated between poses; None outside the track."""
-        before, after = _neighbours(self.joints, index)
+        before = max((each for each in self.joints if each <= index), default=None)
+        after = min((each for each in self.joints if each >= index), default=None)
         if before is None or after is None:
             return None
-        if before == after:
-            return self.joints[index]
-        share = np.float32((index - before) / (after - before))
+        share = np.float32((index - before) / max(1, after - before))
         return self.joints[before] * (1 - share) + self.joints[after] * share
-
-
-def _neighbours(known: dict[int, Float32Array], index: int) -> tuple[int | None, int | None]:
-    """The nearest indices with a value at or before `index`, and at or after it."""
-    before = max((each for each in known if each <= index), default=None)
-    return before, min((each for each in known if each >= index), default=None)
 
 
 class FramePeople(NamedTuple):
@@ -190,291 +197,298 @@ class PeopleTracker:
 
     def __init__(self, networks: PeopleNetworks, on_found: OnFound | None = None) -> None:
         self._networks, self._on_found = networks, on_found
-        self._scale, self._count = 1.0, 0
+        self._identities = Identities()
         self._tracks: list[Track] = []
-        self._lost: list[tuple[Track, Fraction]] = []
-        self._last_second: Fraction | None = None  # time of the last run of the second detector
-        self._last_small: Fraction | None = None  # and of the last search for small people
+        self._due = {"small": Fraction(0), "second": Fraction(0)}  # times of the next passes
         self._hints = np.zeros((0, 5), np.float32)
+        self._time, self._view = Fraction(0), np.zeros(0, np.float32)  # of the last keyframe
 
     def advance(self, group: Sequence[Frame]) -> list[FramePeople]:
         """Return the people in each frame of a group. They are detected in its last frame."""
-        if group[0].begins:
-            self._tracks, self._lost = [], []
-            self._last_second = self._last_small = None
-            self._hints = self._hints[:0]
-        if group[0].section is not None:
-            self._count = _MAX_NUMBERS * group[0].section
         last, now = len(group) - 1, group[-1].pts
-        height, width = group[-1].image.shape[:2]
-        scale = max(1.0, min(height, width) / _SHORT_SIDE)
-        size = max(1, round(height / scale)), max(1, round(width / scale))
-        self._scale = height / size[0]
+        if group[0].begins:
+            self._end(self._tracks, (0, 0))
+            self._identities.begin(group[0].section)
+            self._due, self._hints = dict.fromkeys(self._due, now), self._hints[:0]
         # Planar frames are converted before they are resized, so that numbers do not depend on how a video is read.
-        images = {index: ops.resize_image(ops.to_host(group[index].image), size) for index in _pose_frames(group)}
-        for remaining, (index, image) in zip(reversed(range(len(images))), images.items(), strict=True):
-            self._update_poses(index, image, group[index].pts, remaining=remaining)
-        boxes = self._boxes(group[-1]._replace(image=ops.to_host(group[-1].image)))
-        hints, self._hints = np.concatenate([self._hints, boxes[:, :5]]), boxes[:, :5].copy()
-        boxes = boxes[boxes[:, 4] >= _LIKELY]
-        boxes[:, :4] /= self._scale
-        self._match_detections(boxes, images, now)
-        factors = np.array([width / size[1], height / size[0], height / size[0], 1], np.float32)
-        # Scaled once, as frames share them.
-        outlines = {id(each): each * factors[:2] for track in self._tracks for each in track.outlines.values()}
-        found = []
-        for index in range(len(group)):
-            people = []
-            for track in self._tracks:
-                if (joints := track.at(index)) is not None:
-                    nearest = (each for each in dict.fromkeys(_neighbours(track.outlines, index)) if each is not None)
-                    scaled = tuple(outlines[id(track.outlines[each])] for each in nearest)
-                    people.append(Person(track.number, joints[:JOINTS] * factors, scaled))
-            found.append(FramePeople(tuple(people), hints))
-        self._lost += [(track, now) for track in self._tracks if not track.is_tracked(last)]
-        self._tracks = [track for track in self._tracks if track.is_tracked(last)]
+        frame = ops.to_host(group[-1].image)
+        scale = max(1.0, min(frame.shape[:2]) / _SHORT_SIDE)
+        size = max(1, round(frame.shape[0] / scale)), max(1, round(frame.shape[1] / scale))
+        factors = np.array([size[1] / frame.shape[1], size[0] / frame.shape[0]], np.float32)
+        image = ops.resize_image(frame, size)
+        cells = ops.resize_image(image, (-(-size[0] // _CELL), -(-size[1] // _CELL)))
+        self._view = colours_of(cells[::4, ::4], np.ones(cells.shape[:2], bool)[::4, ::4])
+
+        found = self._detect(frame, now)
+        boxes = np.array([each.box for each in found], np.float32).reshape(-1, 5)
+        hints, self._hints = np.concatenate([self._hints, boxes]), boxes
+        detections = [Detection.of(each, factors, cells) for each in found if each.box[4] >= _CONTINUE]
+        for track in self._update(detections, _Poses(self._networks.pose, image, last), now):
+            if track.detection.source == "second" and self._on_found is not None:
+                self._on_found(track.identity.number, now, track.box / np.tile(factors, 2))
+        for index in _pose_frames(group):
+            if moving := [track for track in self._tracks if track.posed == now and not _is_at_rest(track, last)]:
+                poses = _Poses(self._networks.pose, ops.resize_image(ops.to_host(group[index].image), size), index)
+                for track in moving:
+                    poses.interpolate(track)
+        people = [_described(track, last, now, factors) for track in self._tracks]
+        self._end([track for track in self._tracks if last not in track.joints], size)
         for track in self._tracks:
             track.joints = {-1: track.joints[last]}
-            track.outlines = {-1: track.outlines[last]} if last in track.outlines else {}
-        return found
+        self._time = now
+        return [
+            FramePeople(tuple(each[index] for each in people if index in each), hints) for index in range(len(group))
+        ]
 
-    def _boxes(self, frame: Frame) -> Float32Array:
-        """Detect people: x0, y0, x1, y1 in pixels, score, and 1 if only the second detector found them, (n, 6)."""
-        small = self._last_small is None or frame.pts - self._last_small >= _SMALL_INTERVAL
-        boxes, second = self._networks.detect(frame.image, small=small), self._networks.second
-        boxes = np.column_stack([boxes, np.zeros(len(boxes), np.float32)])
-        self._last_small = frame.pts if small else self._last_small
-        if second is None or (self._last_second is not None and frame.pts - self._last_second < _SECOND_INTERVAL):
-            return boxes
-        self._last_second = frame.pts
-        more = [[*box, not len(boxes) or overlap(box, boxes).max() < _MIN_OVERLAP] for box in second(frame.image)]
-        return non_maximum_suppression(np.concatenate([np.array(more, np.float32).reshape(-1, 6), boxes]), _MIN_OVERLAP)
+    def _detect(self, frame: UInt8Array, now: Fraction) -> list[Found]:
+        is_due = {name: now >= time for name, time in self._due.items()}
+        for name, interval in (("small", _SMALL_INTERVAL), ("second", _SECOND_INTERVAL)):
+            self._due[name] = now + interval if is_due[name] else self._due[name]
+        return self._networks.detect(frame, **is_due)
 
-    def _update_poses(self, index: int, image: UInt8Array, now: Fraction, *, remaining: int) -> None:
-        """Estimate the poses of all tracked people in a frame, and their outlines in every other frame with poses.
-
-        remaining: number of frames with poses after this one in the group.
-        """
-        found, uncertain = [], []
+    def _update(self, detections: list[Detection], poses: _Poses, now: Fraction) -> list[Track]:
+        """Continue the tracks into a keyframe, and start tracks for new people. Returns the new tracks."""
+        seconds = np.float32(now - self._time)
+        before = {track: track.box for track in self._tracks}
         for track in self._tracks:
-            if not track.has_pose:
-                track.joints[index] = track.last
-            elif track.is_at_rest and remaining:
-                track.is_at_rest = False
-            else:
-                expected = track.predict(now)
-                body = self._networks.pose(image, Square.of(expected), outline=remaining % 2 == 0)
-                if body.certainty >= _MIN_CERTAINTY:
-                    found.append((pose_distance(body.joints, expected), body, track))
-                else:
-                    uncertain.append(track)
-        # For an occluded person, the network returns the pose of the person in front of them.
-        for _, body, track in sorted(found, key=lambda each: each[0]):
-            is_occluded = self._is_tracked(body.joints, index)
-            track.update(index, now, None if is_occluded else stabilised(body.joints, track.last), body.outline)
-        for track in uncertain:
-            others = (other.joints[index] for other in self._tracks if other is not track and index in other.joints)
-            if any(trunk_distance(track.predict(now), other) < _NEAR for other in others):
-                track.update(index, now, None)
+            track.shift = track.shift + track.speed * seconds
+        continuity = {(track, each): _continuity(track, each) for track in self._tracks for each in detections}
+        matches = _matched(continuity)
+        for track, detection in matches.items():
+            moved = _displacement(before[track], detection.box)
+            track.speed = (track.speed + 2 * moved / seconds) / 3
+            track.detection, track.seen, track.shift = detection, now, np.zeros(2, np.float32)
+            poses.update(track, moved, detections, now)
+        new = []
+        for detection in sorted(detections, key=lambda each: -each.box[4]):
+            if detection not in matches.values() and (track := self._start(detection, detections, poses, now, matches)):
+                matches[track] = detection
+                new.append(track)
+        for track in self._tracks:
+            if track not in matches:
+                poses.extrapolate(track, seconds, list(matches.values()), now)
+        self._tracks += new
+        self._check_identities(continuity, matches, now)
+        return new
 
-    def _is_tracked(self, joints: Float32Array, index: int) -> bool:
-        """Whether a track has this pose in a frame."""
-        known = (track.joints[index] for track in self._tracks if index in track.joints)
-        return any(pose_distance(joints, other) < _SAME_POSE for other in known)
-
-    def _match_detections(self, boxes: Float32Array, images: dict[int, UInt8Array], now: Fraction) -> None:
-        """Assign the boxes detected in the last frame to tracks, and start tracks for the others."""
-        last, image = max(images), images[max(images)]
-        tracks = [track for track in self._tracks if last in track.joints]
-        overlaps = np.array([overlap(box_of(track.joints[last], image), boxes) for track in tracks])
-        overlaps = overlaps.reshape(len(tracks), len(boxes))
-        for track in tracks:
-            track.missed += 1
-        unmatched = set(range(len(boxes)))
-        while overlaps.size and overlaps.max() >= _MIN_OVERLAP:
-            row, column = (int(each) for each in np.unravel_index(int(overlaps.argmax()), overlaps.shape))
-            track, box = tracks[row], boxes[column]
-            if not track.has_pose:
-                body, track.has_pose = self._body_in(box, image)
-                track.joints[last], track.outlines[last] = body.joints, body.outline
-            elif track.is_occluded:
-                track.joints[last] = _centred_in(box, track.joints[last])
-            overlaps[row], overlaps[:, column] = 0, 0
-            track.missed = 0
-            unmatched.discard(column)
-        for column in sorted(unmatched):
-            self._start_track(boxes[column], images, now)
-        fix_identity_switches([track for track in self._tracks if last in track.joints], last, image)
-
-    def _body_in(self, box: Float32Array, image: UInt8Array) -> tuple[Body, bool]:
-        """Estimate the pose of a person in a box. Returns False with an assumed pose if that fails."""
-        body = self._networks.pose(image, Square.around(box))
-        if box[3] > _CUT_OFF * image.shape[0]:
-            below = self._networks.pose(image, Square.below(box))
-            body = below if below.certainty > body.certainty else body
-        if body.certainty >= _MIN_CERTAINTY / 2:  # repeat it with a square that fits better
-            body = self._networks.pose(image, Square.of(body.joints))
-        if body.certainty >= _MIN_CERTAINTY and overlap(box, box_of(body.joints, image)[None])[0] >= _MIN_OVERLAP:
-            return body, True
-        return Body(upright_in(box), 0.0, np.zeros((0, 2), np.float32)), False
-
-    def _body_behind(self, box: Float32Array, image: UInt8Array, index: int) -> Body | None:
-        """Estimate the pose of a partly occluded person in a box; None if that fails.
-
-        The network prefers the most prominent person that it sees, so the others are painted over.
-        """
-        others = [track for track in self._tracks if index in track.outlines]
-        others = [track for track in others if overlap(box, box_of(track.joints[index])[None])[0] > 0]
-        if not others:
+    def _start(
+        self,
+        detection: Detection,
+        everybody: list[Detection],
+        poses: _Poses,
+        now: Fraction,
+        seen: dict[Track, Detection],
+    ) -> Track | None:
+        """Start a track, unless the detection is too weak. seen: the tracks that are detected in this frame."""
+        if detection.box[4] < _START:
             return None
-        mask = np.zeros(image.shape[:2], np.uint8)
-        for track in others:
-            ops.draw_shape(mask, track.outlines[index], 1)
-        body, has_pose = self._body_in(box, ops.inpaint(image, ops.dilate_mask(mask > 0, 2), _PAINTED_SIDE))
-        is_other = any(pose_distance(body.joints, track.joints[index]) < _SAME_POSE for track in others)
-        return body if has_pose and not is_other else None
+        joints = poses.search(detection, everybody)
+        if joints is None and detection.box[4] < _START_WITHOUT_POSE:
+            return None
+        present = {track.identity.number for track in seen}
+        identity = self._identities.identify(detection.colours, now, detection.box[:4], self._view, present)
+        track = Track(identity, detection, now, posed=None if joints is None else now, searched=now)
+        poses.add(track, upright_in(detection.box) if joints is None else joints)
+        return track
 
-    def _start_track(self, box: Float32Array, images: dict[int, UInt8Array], now: Fraction) -> None:
-        """Start a track with a box detected in the last frame, or resume one, and extend it to the frames before."""
-        last, image = max(images), images[max(images)]
-        body, has_pose = self._body_in(box, image)
-        if (not has_pose or self._is_tracked(body.joints, last)) and (behind := self._body_behind(box, image, last)):
-            body, has_pose = behind, True
-        joints = body.joints
-        if not (has_pose or box[4] >= _OBVIOUS) or self._is_tracked(joints, last):
-            return
-        if box[4] < _WEAK and body.certainty < _CLEAR_POSE:  # such as a flag
-            return
-        known = [track.outlines[last] for track in self._tracks if last in track.outlines]
-        if fraction_within(body.outline, known, image.shape[:2]) >= _PART:  # an arm, or a leg that kicks
-            return
-        # This may be a person who was lost for a moment, or whose position was extrapolated while they were occluded.
-        missing = [(track, track.time) for track in self._tracks if last not in track.joints]
-        missing += [(track, now - _OCCLUDED_SECONDS) for track in self._tracks if self._is_out_of_sight(track)]
-        distances = _distances(missing, joints, now)
-        if min(distances, default=1) < 1:
-            track, _ = missing[int(np.argmin(distances))]
-            if has_pose:
-                joints[:, 3] = 0  # marks the identity as uncertain, see `is_certain`
-            track.update(last, now, joints, body.outline)
-            track.missed, track.has_pose, track.speed = 0, has_pose, np.zeros(2, np.float32)  # a jump is not motion
-            return
-        number, colours = self._reidentify(joints, now, image)
-        track = Track(number, now, {last: joints}, {last: body.outline}, has_pose=has_pose, colours=colours)
-        for index in sorted(images, reverse=True)[1:]:
-            if has_pose:
-                body = self._networks.pose(images[index], Square.of(joints))
-                joints = body.joints
-                if body.certainty < _MIN_CERTAINTY or self._is_tracked(joints, index):
-                    break
-                track.outlines[index] = body.outline
-            track.joints[index] = joints
-        self._tracks.append(track)
-        if box[5] and self._on_found is not None:
-            self._on_found(number, now, box[:4] * self._scale)
+    def _check_identities(
+        self, continuity: dict[tuple[Track, Detection], float], matches: dict[Track, Detection], now: Fraction
+    ) -> None:
+        """Find people who may have been exchanged, and tell them apart by their colours where that is possible."""
 
-    def _is_out_of_sight(self, track: Track) -> bool:
-        """Whether a person is occluded, and has no box, or one that may belong to the person in front."""
-        missed = (other for other in self._tracks if other.missed)
-        return track.is_occluded and any(trunk_distance(track.last, other.last) < _NEAR for other in missed)
+        def fit(track: Track, other: Track) -> float:
+            return continuity.get((track, other.detection), 0.0) if other in matches else 0.0
 
-    def _reidentify(self, joints: Float32Array, now: Fraction, image: UInt8Array) -> tuple[int, Float32Array | None]:
-        """Return the number and colours of a person who was recently lost nearby; otherwise a new number, and None."""
-        self._lost = [(track, since) for track, since in self._lost if now - since <= _LOST_SECONDS]
-        near = [index for index, distance in enumerate(_distances(self._lost, joints, now)) if distance < 1]
-        if near:
-            colours = clothes_colours(image, joints)
-            before, _ = self._lost.pop(
-                min(near, key=lambda index: colour_difference(colours, self._lost[index][0].colours))
-            )
-            return before.number, before.colours
-        self._count += 1
-        return self._count, None
+        def looks_like(track: Track, other: Track) -> bool:
+            return track in matches and other.identity.fits_better(track.detection.colours, track.identity)
+
+        exchanged = set[Track]()
+        for one, other in combinations(self._tracks, 2):
+            shorter, taller = sorted(float(each.box[3] - each.box[1]) for each in (one, other))
+            crossed, straight = fit(one, other) + fit(other, one), fit(one, one) + fit(other, other)
+            is_near = crossed > 0 and taller < _SAME_SIZE * shorter
+            is_odd = looks_like(one, other) or looks_like(other, one)
+            if is_near and (is_odd or crossed > max(straight - _AMBIGUOUS, _AMBIGUOUS)):
+                one.identity.confuse(other.identity, now)
+            for behind, front in ((one, other), (other, one)):
+                if is_near and behind not in matches and fit(behind, front) > _OCCLUDED:
+                    # The one in front is not in doubt until both are seen again.
+                    behind.identity.rivals[front.identity.number] = float(now)
+            are_rivals = other.identity.number in one.identity.rivals or one.identity.number in other.identity.rivals
+            agree = all(looks_like(a, b) or a not in matches for a, b in ((one, other), (other, one)))
+            if are_rivals and is_odd and agree and not exchanged & {one, other}:
+                one.identity, other.identity = other.identity, one.identity
+                one.identity.confuse(other.identity, now)
+                exchanged |= {one, other}
+        for track in matches:
+            self._identities.share_doubts(track.identity, now)
+        for track in matches.keys() - exchanged:
+            self._identities.recognise(track.identity, track.detection.colours)
+            track.identity.learn(track.detection.colours)
+
+    def _end(self, tracks: Sequence[Track], size: tuple[int, int]) -> None:
+        """End tracks. size: (height, width) of the image."""
+        for track in tracks:
+            left, _, right, _ = track.detection.box[:4]
+            has_left = bool(min(left, size[1] - right) < _CELL)
+            self._identities.lose(track.identity, track.seen, track.detection.box[:4], self._view, has_left=has_left)
+        self._tracks = [track for track in self._tracks if track not in tracks]
 
 
-def _centred_in(box: Float32Array, joints: Float32Array) -> Float32Array:
-    """Move joints to the centre of a box (x0, y0, x1, y1), unless its height differs too much."""
-    own = box_of(joints)
-    moved = joints.copy()
-    if 1 / _SAME_HEIGHT < (box[3] - box[1]) / max(1.0, own[3] - own[1]) < _SAME_HEIGHT:
-        moved[:, :2] += (box[:2] + box[2:4] - own[:2] - own[2:]) / 2
-    return moved
+def _continuity(track: Track, detection: Detection) -> float:
+    """How well a detection fits the assumed place of a person: the mean IoU of their masks and of their boxes."""
+    of_boxes = float(overlap(track.box, detection.box[None])[0])
+    if not of_boxes:
+        return 0.0
+    across, down = np.rint(track.shift / _CELL).astype(int)
+    mask = np.roll(track.detection.mask, (down, across), (0, 1))
+    return (of_boxes + float((mask & detection.mask).sum()) / max(1, int((mask | detection.mask).sum()))) / 2
 
 
-def _distances(lost: Sequence[tuple[Track, Fraction]], joints: Float32Array, now: Fraction) -> list[float]:
-    """The distances of a pose from lost tracks, minus what each person could have moved since, relative to a torso."""
-    return [trunk_distance(track.last, joints) - _LOST_SPEED * float(now - since) for track, since in lost]
+def _matched(continuity: dict[tuple[Track, Detection], float]) -> dict[Track, Detection]:
+    """Assign detections to tracks greedily: by place, colours and score."""
+    scores = {
+        (track, detection): value + 1 - 1.2 * colour_distance(detection.colours, track.identity.colours)
+        for (track, detection), value in continuity.items()
+        if value >= _MIN_CONTINUITY
+    }
+    matches: dict[Track, Detection] = {}
+    for track, detection in sorted(scores, key=lambda pair: -scores[pair] - 0.5 * float(pair[1].box[4])):
+        if scores[track, detection] >= _MIN_MATCH and track not in matches and detection not in matches.values():
+            matches[track] = detection
+    return matches
+
+
+def _displacement(before: Float32Array, now: Float32Array) -> Float32Array:
+    """The motion (x, y) between two boxes. Only what opposite sides share counts, as limbs move one side alone."""
+    moved = now[:4] - before[:4]
+    return np.asarray(np.median([moved[:2], moved[2:], np.zeros(2)], axis=0), np.float32)
+
+
+def _is_at_rest(track: Track, last: int) -> bool:
+    if -1 not in track.joints:
+        return False
+    moved = (track.joints[last] - track.joints[-1])[:JOINTS, :2]
+    return float(np.linalg.norm(moved, axis=1).max()) < _REST * torso_of(track.joints[last])
 
 
 def _pose_frames(group: Sequence[Frame]) -> list[int]:
-    """The indices of the frames in which poses are estimated, which always include the last one."""
-    found, due = list[int](), group[-1].pts
-    for index in range(len(group) - 1, -1, -1):
-        if group[index].pts <= due:
+    """The indices of the frames before the keyframe in which poses are estimated, the latest first."""
+    found, due = list[int](), group[-1].pts - _POSE_INTERVAL
+    for index in range(len(group) - 2, -1, -1):
+        if group[index].pts <= due and index + 1 >= (len(group) - 1 - index) / 2:  # not right after the last keyframe
             found.append(index)
             due = group[index].pts - _POSE_INTERVAL
-    return found[::-1]
+    return found
 
 
-def clothes_colours(image: UInt8Array, joints: Float32Array) -> Float32Array:
-    """Sample the colours (7, 3) of a person's clothes, from the shoulders to the knees, in an RGB image (H, W, 3)."""
-    shoulders, hips, knees = (joints[[left, left + 1], :2] for left in (11, 23, 25))
-    rows = [shoulders + share * (hips - shoulders) for share in _SHIRT]
-    rows += [hips + share * (knees - hips) for share in _TROUSERS]
-    left, right = np.array(rows, np.float32).transpose(1, 0, 2)[:, :, None]
-    places = (left + _ACROSS[:, None] * (right - left)).round().astype(int)
-    x, y = (places[..., axis].clip(0, image.shape[1 - axis] - 1) for axis in (0, 1))
-    return np.asarray(np.median(image[y, x], axis=1), np.float32)
+def _described(track: Track, last: int, now: Fraction, factors: Float32Array) -> dict[int, Person]:
+    """A person in the frames of a group that their track spans, by index, in pixels of the frame. Sets `earlier`."""
+    identity, earlier = track.identity, track.earlier
+    outlines = tuple(each / factors for each in track.detection.outlines)
+    if track.seen != now:  # people without a pose are known by their outlines alone
+        outlines = () if track.posed is not None else tuple(each + track.shift / factors for each in outlines)
+    person = Person(
+        identity.number, np.zeros(0, np.float32), outlines, None, track.posed is not None,
+        tuple(sorted(identity.rivals.items())), identity.lookalikes,
+    )  # fmt: skip
+    between, track.earlier = person, person
+    if earlier is not None:
+        rivals = dict(earlier.rivals + person.rivals)
+        between = person._replace(outlines=earlier.outlines + outlines, rivals=tuple(sorted(rivals.items())))
+    scale = np.array([*factors, factors[1], 1], np.float32)
+    joints = {index: each for index in range(last + 1) if (each := track.at(index)) is not None}
+    return {i: (person if i == last else between)._replace(joints=each[:JOINTS] / scale) for i, each in joints.items()}
 
 
-def colour_difference(now: Float32Array | None, known: Float32Array | None) -> float:
-    """The mean difference between current and known colours, in levels of 255; 0 if a person is not visible now."""
-    if now is None:
-        return 0.0
-    return _UNKNOWN_DIFFERENCE if known is None else float(np.abs(now - known).mean())
+class _Poses:
+    """Estimates the poses of the people in one image, which has this index in its group.
 
-
-def fix_identity_switches(tracks: Sequence[Track], index: int, image: UInt8Array) -> None:
-    """Correct identity switches after people have occluded each other, by the colours of their clothes.
-
-    tracks: those in a keyframe (H, W, 3), which has this index in its group.
+    The network prefers the most prominent person that it sees, so each pose is checked against the silhouettes.
     """
 
-    def is_near(track: Track, others: Sequence[Track]) -> bool:
-        joints = track.joints[index]
-        return any(other is not track and trunk_distance(joints, other.joints[index]) < _NEAR for other in others)
+    def __init__(self, pose: Pose, image: UInt8Array, index: int) -> None:
+        self._pose, self._image, self._index = pose, image, index
+        self._taken: list[Float32Array] = []
 
-    seen = [track for track in tracks if not track.missed and not track.is_occluded and is_certain(track.joints[index])]
-    now = {id(track): clothes_colours(image, track.joints[index]) for track in seen if not is_near(track, seen)}
-    for track in tracks:
-        track.is_recognised &= id(track) in now and not is_near(track, tracks)
-    for one, other in combinations(tracks, 2):
-        smaller, larger = sorted(torso_of(track.joints[index]) for track in (one, other))
-        if larger > _SAME_SIZE * smaller and (one.colours is None or other.colours is None):
-            continue  # a newcomer of another size
-        if any(id(track) in now and not track.is_recognised for track in (one, other)):
-            kept = sum(colour_difference(now.get(id(track)), track.colours) for track in (one, other))
-            pairs = ((one, other), (other, one))
-            switched = sum(colour_difference(now.get(id(track)), another.colours) for track, another in pairs)
-            if switched + _SWITCH_MARGIN < kept:
-                _swap_identities(one, other)
-                for track in (one, other):
-                    if track.colours is None and track.missed:  # nobody was ever seen at this position: end the track
-                        track.missed = _MAX_MISSED + 1
-    for track in seen:
-        if (colours := now.get(id(track))) is not None:
-            before = colours if track.colours is None else track.colours
-            track.colours, track.is_recognised = before + np.float32(_LEARNING_RATE) * (colours - before), True
+    def add(self, track: Track, joints: Float32Array) -> None:
+        """Give a track its joints in this image."""
+        track.joints[self._index] = joints
+        if track.posed is not None and joints[:, 3].any():
+            self._taken.append(joints)
+
+    def update(self, track: Track, moved: Float32Array, everybody: Sequence[Detection], now: Fraction) -> None:
+        """Find the pose of a detected person, who has moved by (x, y) since the last keyframe."""
+        expected, joints = _shifted(track.joints[-1], moved), None
+        if track.posed is not None:
+            body = self._pose(self._image, Square.of(expected))
+            joints = stabilised(body.joints, track.joints[-1]) if self._fits(body, track.detection, everybody) else None
+        if joints is None and (track.posed is not None or track.searched is None or now - track.searched >= _RETRY):
+            joints, track.searched = self.search(track.detection, everybody), now
+        if joints is not None:
+            track.posed = now
+        elif track.posed is not None and now - track.posed <= _MISSED:
+            joints = expected
+        else:
+            joints, track.posed = upright_in(track.detection.box), None
+        self.add(track, joints)
+
+    def extrapolate(self, track: Track, seconds: np.float32, others: Sequence[Detection], now: Fraction) -> None:
+        """Follow a person whom the detector has missed: by their pose, or for a moment by their speed."""
+        expected = _shifted(track.joints[-1], track.speed * seconds)
+        if track.posed is not None and now - track.seen <= _POSED:
+            body = self._pose(self._image, Square.of(expected))
+            if self._is_new(body) and sum(_share_on(body.joints, each.mask) for each in others) < 0.5:
+                moved = (body.joints - expected)[TRUNK, :2].mean(0)
+                track.shift, track.speed, track.posed = track.shift + moved, track.speed + moved / seconds / 2, now
+                self.add(track, stabilised(body.joints, track.joints[-1]))
+                return
+        limit = _MISSED if track.detection.source == "usual" else _MISSED_RARELY_SEEN
+        if now - max(track.seen, track.posed or track.seen) <= limit:
+            expected[:, 3] *= track.posed is None
+            track.speed = _DAMPING * track.speed
+            self.add(track, expected)
+
+    def interpolate(self, track: Track) -> None:
+        """Find the pose of a person between two keyframes, or before their first one."""
+        expected = track.at(self._index)
+        expected = track.joints[min(track.joints)] if expected is None else expected
+        body = self._pose(self._image, Square.of(expected))
+        if self._is_new(body) and pose_distance(body.joints, expected) < 2 * _SAME_POSE:
+            self.add(track, stabilised(body.joints, expected))
+
+    def search(self, detection: Detection, everybody: Sequence[Detection]) -> Float32Array | None:
+        """The joints of a person without an earlier pose; None if there are none. Others are painted over."""
+        image, box = self._image, detection.box
+        near = [each.mask for each in everybody if each is not detection and overlap(box, each.box[None])[0] > 0]
+        if near:
+            others = (ops.dilate_mask(np.any(near, axis=0), 1) & ~detection.mask).astype(np.float32)
+            image = ops.inpaint(image, ops.resize_map(others, (image.shape[0], image.shape[1])) > 0.3, _PAINTED_SIDE)
+        body = self._pose(image, Square.around(box))
+        if box[3] > _CUT_OFF * len(image) or box[3] - box[1] < 2 * (box[2] - box[0]):  # their legs may be out of sight
+            body = max(body, self._pose(image, Square.below(box)), key=lambda each: each.certainty)
+        if body.certainty >= _MIN_CERTAINTY / 2:  # repeat it with a square that fits better
+            body = self._pose(image, Square.of(body.joints))
+        return body.joints if self._fits(body, detection, everybody) else None
+
+    def _is_new(self, body: Body) -> bool:
+        """Whether a pose is certain, and nobody else's."""
+        is_taken = any(pose_distance(body.joints, other) < _SAME_POSE for other in self._taken)
+        return body.certainty >= _MIN_CERTAINTY and not is_taken
+
+    def _fits(self, body: Body, detection: Detection, everybody: Sequence[Detection]) -> bool:
+        """Whether a pose is that of a detected person."""
+        if not self._is_new(body) or overlap(box_of(body.joints, self._image), detection.box[None])[0] < 0.25:
+            return False
+        return _share_on(body.joints, detection.mask) >= max(_share_on(body.joints, each.mask) for each in everybody)
 
 
-def _swap_identities(one: Track, other: Track) -> None:
-    """Exchange the numbers of two tracks, starting at the frame of the current group in which they were closest."""
-    one.number, other.number = other.number, one.number
-    one.colours, other.colours = other.colours, one.colours
-    shared = sorted(one.joints.keys() & other.joints.keys())
-    closest = min(shared, key=lambda index: trunk_distance(one.joints[index], other.joints[index]))
-    if trunk_distance(one.joints[closest], other.joints[closest]) < _NEAR:
-        for first, second in ((one.joints, other.joints), (one.outlines, other.outlines)):
-            earlier = [{index: each.pop(index) for index in list(each) if index < closest} for each in (first, second)]
-            first.update(earlier[1])
-            second.update(earlier[0])
+def _shifted(joints: Float32Array, shift: Float32Array) -> Float32Array:
+    return joints + np.array([*shift, 0, 0], np.float32)
+
+
+def _share_on(joints: Float32Array, mask: ops.Mask) -> float:
+    """The fraction of the joints of head and trunk in a frame that lie on a mask of cells, (h, w)."""
+    columns, rows = np.floor(joints[[0, 7, 8, *TRUNK], :2].T / _CELL).astype(int)
+    inside = (rows >= 0) & (rows < mask.shape[0]) & (columns >= 0) & (columns < mask.shape[1])
+    return float(mask[rows[inside], columns[inside]].mean()) if inside.any() else 0.0

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -12,10 +13,9 @@ import numpy as np
 
 from .. import drawing, ops
 from .._core.atomic_files import Transaction
-from .._core.types import Float32Array, Person, UInt8Array
+from .._core.types import STRANGER, Float32Array, Person, UInt8Array
 from ..flow import FlowEstimator, with_motion
 from ..people import People, box_of
-from ..regions import Encounters
 from ..video import check_target
 from .progress import OnProgress
 from .runner import Run, Window
@@ -35,10 +35,11 @@ class Appearance:
         time: Time of the picture.
         box: (left, top, width, height) of the person in the frame of the picture, in pixels.
         picture: Their clearest view, (h, w, 3) uint8 RGB.
-        lost: Time from which they may be confused with a person who entered later. If they should stay visible, they
-            are hidden from then on until they are recognised, see `KeptPeople`. None if that never happens.
-        met: The times at which others first come close to them, by number. They have the same effect if the other
-            person is hidden.
+        lost: Time from which somebody else may have come in with their number. If they should stay visible, they are
+            hidden from then on, see `KeptPeople`. None if that never happens.
+        met: The times at which they may first have been exchanged with others, by number. If the other person is
+            hidden, so are they, until they are recognised.
+        lookalikes: Numbers of earlier people who may be the same person.
     """
 
     number: int
@@ -49,18 +50,11 @@ class Appearance:
     picture: UInt8Array = field(repr=False)
     lost: float | None = None
     met: Mapping[int, float] = field(default_factory=dict)
+    lookalikes: Sequence[int] = ()
 
     def as_record(self) -> dict[str, Any]:
         """Everything but the picture, as JSON-serialisable data."""
         return {key: value for key, value in vars(self).items() if key != "picture"}
-
-    def visible_until(self, hidden: Collection[int]) -> float | None:
-        """The time at which a person who should stay visible is first hidden; None if never.
-
-        hidden: numbers of the people who are to be hidden.
-        """
-        times = [time for number, time in self.met.items() if number in hidden]
-        return min(times if self.lost is None else [*times, self.lost], default=None)
 
 
 def list_people(
@@ -87,21 +81,19 @@ def list_people(
         ```
     """
     found: dict[int, tuple[float, Appearance]] = {}
-    encounters = Encounters()
+    rivals = defaultdict[int, dict[int, float]](dict)
     with Run(source, window or Window(), planar=True, on_progress=on_progress) as run, run.stages:
         finder = people or People(still=run.info.is_image)
         for clip in run.stages(finder.stream(with_motion(run.stages(run.reader), Cuts()))):
             for frame, time, present in zip(clip.frames, clip.pts, clip.people or (), strict=True):
-                encounters.advance(present, time)
                 for person in present:
-                    _add(found, person, frame, float(time), is_sure=person.number not in encounters.lost)
+                    rivals[person.number] = dict.fromkeys(dict(person.rivals), float(time)) | rivals[person.number]
+                    _add(found, person, frame, float(time))
             run.advance(len(clip))
-    appearances = []
-    for number, (_, appearance) in sorted(found.items()):
-        lost, met = encounters.lost.get(number), encounters.met.get(number, {})
-        seconds = {other: float(time) for other, time in met.items()}
-        appearances.append(replace(appearance, lost=None if lost is None else float(lost), met=seconds))
-    return appearances
+    return [
+        replace(appearance, lost=rivals[number].pop(STRANGER, None), met=rivals[number])
+        for number, (_, appearance) in sorted(found.items())
+    ]
 
 
 def write_people(
@@ -156,20 +148,18 @@ class Cuts(FlowEstimator):
         return ops.zeros((1, 1, 2))
 
 
-def _add(
-    found: dict[int, tuple[float, Appearance]], person: Person, frame: UInt8Array, time: float, *, is_sure: bool
-) -> None:
-    """Record a person in a frame. The picture that is kept is the largest in which most joints are visible.
-
-    is_sure: whether the person is certainly the same as before, and not confused with another one.
-    """
+def _add(found: dict[int, tuple[float, Appearance]], person: Person, frame: UInt8Array, time: float) -> None:
+    """Record a person in a frame. The picture that is kept is the largest in which they are clearly themselves."""
     left, top, right, bottom = (round(float(value)) for value in box_of(person.joints, frame))
     quality = float((bottom - top) * person.joints[:, 3].mean())
     best, before = found.get(person.number, (-1.0, None))
-    if before is not None and (quality <= 1.05 * best or not is_sure):
+    if before is not None and (quality <= 1.05 * best or person.rivals):
         found[person.number] = best, replace(before, end=time)
     elif right - left >= 4 and bottom - top >= 4:
         picture = np.array(ops.to_host(frame)[top:bottom, left:right])
         start = time if before is None else before.start
         box = left, top, right - left, bottom - top
-        found[person.number] = quality, Appearance(person.number, start, time, time, box, picture)
+        found[person.number] = (
+            quality,
+            Appearance(person.number, start, time, time, box, picture, lookalikes=sorted(person.lookalikes)),
+        )

@@ -6,7 +6,7 @@ from .false_detection import FalseDetection
 from .following import Doubt, doubt_messages
 from .mask_video import MaskVideo
 from .objects import Objects
-from .people import Encounters, Everybody, HeadSaliency, KeptPeople, Pick
+from .people import Everybody, HeadSaliency, KeptPeople, Pick, may_be_visible
 from .region import (
     Difference,
     FigureOnGround,

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
+from functools import cached_property
 from math import inf
 from typing import NamedTuple
 
 import numpy as np
 
 from .. import ops
+from .._core.cores import share_of_cores
 from .._core.errors import OptionError
 from .._core.streams import fork
-from .._core.types import Clip, Float32Array, Part, Person, UInt8Array
-from ..detection.people import overlap
-from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, torso_of
-from ..people.tracking import clothes_colours, colour_difference
+from .._core.types import STRANGER, Clip, Float32Array, Part, Person, UInt8Array
+from ..detection.people import PersonDetector, Segmentation, overlap
+from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, silhouette, torso_of
 from .following import Doubt
 from .region import Derived, Region, Seen
 from .template_saliency import TemplateSaliency
@@ -28,22 +29,16 @@ _HEADS_MARGIN = 4.0  # margin around heads in `Clip.what`, in cells
 # Confirmation of poses by the detector.
 _RELIABLE = 0.3  # minimum score of a person on whose body detections of heads are ignored
 _SAME_BOX = 0.3  # minimum intersection over union of a box that shows a tracked person
-_RIVAL, _CLEARER = 0.2, 0.8  # minimum score of a box that may show somebody else: absolute, and relative to their own
 
 # Lengths relative to a torso.
 _CLOTHES = 0.12  # margin around limbs for clothes
 _HEAD, _NECK = 0.32, 0.5  # distances from the centre of the face at which the head and the neck end
-_KEPT_MARGIN, _HIDDEN_MARGIN = 0.2, 0.35  # around the limbs of kept people without an outline, and of hidden people
-_BORDER = 0.12  # width of the border around kept people that stays visible too
 _SAME_HEAD = 0.5  # maximum distance of a detected head from that of a kept person for it to be theirs
-_SWITCH = 0.6  # maximum distance of two people at which an identity switch is possible
-_OCCLUSION, _CONFUSION = 0.8, 1.2  # the same at which one may occlude the other, or be confused with them later
 
-# Recognition by the colours of clothes, see `colour_difference`.
-_SAME_CLOTHES, _OTHER_CLOTHES = 35.0, 15.0  # maximum difference of the same clothes; by how much others differ more
-_LEARNING_RATE = 0.1  # weight of the latest colours in the running average
-_INTERVAL, _DURATION = Fraction(1, 5), Fraction(2, 5)  # seconds between comparisons, and for which they must succeed
-_SHORT_SIDE = 360  # maximum short side of the images for that, in pixels
+# People who stay visible. Lengths are relative to the root of their area.
+_OWN, _FOREIGN = 0.5, 0.3  # probabilities from which a cell shows them, and somebody else
+_SAME_MASK = 0.3  # minimum intersection over union of their track and a mask
+_BORDER, _GAP = 0.3, 0.03  # width of the background around them that stays visible too; distance kept from others
 
 _TOLERANCE, _LATE = Fraction(1, 10_000), Fraction(1, 2)  # seconds by which a frame may come before a pick, and after it
 
@@ -108,6 +103,7 @@ def _heads_and_bodies(
     small = -(-size[0] // _CELL), -(-size[1] // _CELL)
     points = (ops.pixel_grid(*small) + 0.5) * _CELL
     nearest = np.full(small, np.inf, np.float32)
+    people = [person for person in people if person.has_pose or not person.outlines]
     for person in people:
         distances = np.linalg.norm(points - person.joints[FACE, :2].mean(0), axis=-1) / torso_of(person.joints)
         nearest = np.minimum(nearest, distances)
@@ -142,16 +138,16 @@ class Pick(NamedTuple):
 class KeptPeople(Derived):
     """Opacity 1 on people who stay visible: `Difference(everyone, this)` shows them, and nobody else.
 
-    Areas near other people, and heads that may belong to others, are excluded. Identity switches are possible where
-    people meet. Therefore, a person who comes close to a hidden one, or was lost, is hidden until they are recognised
-    by their clothes, see `Recognition`. Needs `Clip.people`.
+    Every frame is segmented. Cells that may show other people, and heads that may belong to others, are excluded. A
+    person is hidden while they may have been exchanged with a hidden one, see `Person.rivals`. Needs `Clip.people`.
 
     Args:
         heads: The region of all heads, without margins.
         numbers: Numbers of the people who stay visible, see `Person`.
-        others: Keep everybody except these numbers visible instead.
+        others: Keep everybody visible instead, except these numbers and their `Person.lookalikes`.
         picks: Further people who stay visible, from the selected time on.
         on_doubt: Called with each moment at which a person who should stay visible is hidden.
+        detector: Segments people in a frame (H, W, 3). Default: the embedded `PersonDetector`.
 
     Raises:
         OptionError: While streaming, if there is nobody at a selected point.
@@ -165,10 +161,11 @@ class KeptPeople(Derived):
         others: bool = False,
         picks: Sequence[Pick] = (),
         on_doubt: Callable[[Doubt], None] | None = None,
+        detector: Callable[[UInt8Array], Segmentation] | None = None,
     ) -> None:
         for pick in picks:
             check_times(pick)
-        self.parts = (heads,)
+        self.parts, self._custom = (heads,), detector
         self.numbers, self.others, self.picks, self.on_doubt = frozenset(numbers), others, tuple(picks), on_doubt
 
     def __repr__(self) -> str:
@@ -180,15 +177,27 @@ class KeptPeople(Derived):
         selection = _Selection(self)
         for clip, heads_of in zip(clips, *opacities, strict=True):
             found = []
-            everybody, hints = clip.people or ((),) * len(clip), clip.hints or (None,) * len(clip)
-            for frame, people, boxes, time, heads in zip(
-                clip.frames, everybody, hints, clip.pts, heads_of, strict=True
-            ):
-                kept = selection.advance(frame, people, time)
-                kept = [each for each in kept if boxes is None or selection.confirm(each, people, boxes, frame, time)]
-                found.append(_visible(people, kept, heads))
+            everybody = clip.people or ((),) * len(clip)
+            for frame, people, time, heads in zip(clip.frames, everybody, clip.pts, heads_of, strict=True):
+                size = frame.shape[0], frame.shape[1]
+                opacity = np.zeros(size, np.float32)
+                if kept := selection.advance(people, time, size):
+                    opacity = _visible(people, kept, self._detector(frame), heads)
+                found.append(ops.to_device(opacity, ops.device_of(heads)))
             yield ops.stack(found)
         selection.finish()
+
+    @cached_property
+    def _detector(self) -> Callable[[UInt8Array], Segmentation]:
+        return self._custom or PersonDetector(threads=share_of_cores(2))
+
+
+def may_be_visible(person: Person, numbers: Collection[int], *, others: bool = False) -> bool:
+    """Whether a person is certainly one of `numbers`; with `others`, certainly none of them."""
+    possible = {person.number, *dict(person.rivals)}
+    if others:
+        return STRANGER not in possible and (possible | person.lookalikes).isdisjoint(numbers)
+    return possible <= set(numbers)
 
 
 class _Selection:
@@ -197,63 +206,32 @@ class _Selection:
     def __init__(self, region: KeptPeople) -> None:
         self._region = region
         self._pending = list(region.picks)
-        self._until: dict[int, float] = {}  # the end of each pick, by the number of the person
-        # Numbers of people: whose identity is in doubt; who were lost and returned; seen so far; in the last frame.
-        self._doubtful, self._returned = set[int](), set[int]()
-        self._known, self._before = set[int](), set[int]()
-        self._confirmed: dict[int, bool] = {}  # by number, see `confirm`
-        self._recognition = Recognition()
+        self._picked: dict[int, tuple[Person, float]] = {}  # by number: the person as they were picked, and until when
+        self._in_doubt = set[int]()  # numbers of people who should be visible, but were hidden when last seen
 
-    def advance(self, frame: UInt8Array, people: Sequence[Person], time: Fraction) -> list[Person]:
-        """Return the people who stay visible in the next frame (H, W, 3)."""
-        size = (frame.shape[0], frame.shape[1])
+    def advance(self, people: Sequence[Person], time: Fraction, size: tuple[int, int]) -> list[Person]:
+        """Return the people who stay visible in the next frame. size: its (height, width)."""
         for pick in [pick for pick in self._pending if time >= pick.time - _TOLERANCE]:
             self._pending.remove(pick)
             check_place(pick, time, size)
-            number = _person_at(pick, people, size).number
-            self._until[number] = inf if pick.end is None else pick.end
-            self._doubtful.discard(number)  # the user has identified this person
-            self._returned.discard(number)
-            self._before.add(number)
-        selected = {*self._region.numbers, *(number for number, end in self._until.items() if time < end)}
-        is_kept = np.array([(person.number in selected) != self._region.others for person in people], bool)
-        meets_hidden = (_close(people) & ~is_kept).any(axis=1)
-        kept = [person for person, keep in zip(people, is_kept, strict=True) if keep]
-        absent = self._known - self._before
-        self._before = {person.number for person in people}
-        self._known |= self._before
-        self._returned |= absent & self._before  # this may be another person
-        in_doubt = {
-            person.number
-            for person, meets in zip(kept, meets_hidden[is_kept], strict=True)
-            if meets or _is_lost(person, absent)
-        }
-        recognised = self._recognition.advance(frame, people, time, self._doubtful | in_doubt) - self._returned
-        for person in kept:
-            if person.number in in_doubt - self._doubtful - recognised:
+            person = _person_at(pick, people, size)
+            self._picked[person.number] = person, inf if pick.end is None else pick.end
+        self._picked = {number: each for number, each in self._picked.items() if time < each[1]}
+        numbers, others, kept = {*self._region.numbers, *self._picked}, self._region.others, []
+        for person in (each for each in people if (each.number in numbers) != others):
+            if person.number in self._picked and (earlier := self._picked[person.number][0].rivals):
+                # The user has identified them, whatever their number. After another meeting, that may not hold.
+                if not set(person.rivals) <= set(earlier):
+                    del self._picked[person.number]
+                else:
+                    person = person._replace(rivals=())
+            if may_be_visible(person, numbers, others=others):
+                kept.append(person)
+                self._in_doubt.discard(person.number)
+            elif person.number not in self._in_doubt:
+                self._in_doubt.add(person.number)
                 self._report(person, time)
-        self._doubtful = (self._doubtful - recognised) | in_doubt
-        return [person for person in kept if person.number not in self._doubtful - recognised]
-
-    def confirm(
-        self, person: Person, people: Sequence[Person], hints: Float32Array, frame: UInt8Array, time: Fraction
-    ) -> bool:
-        """Whether a person was ever detected more clearly than all untracked people who overlap them.
-
-        In a crowd, a pose may be made up of the limbs of several people, all of whom it would uncover.
-        """
-        if self._confirmed.get(person.number):
-            return True
-        overlaps = {each.number: overlap(box_of(each.joints, frame), hints) for each in people}
-        own, is_tracked = overlaps[person.number], np.max([*overlaps.values()], 0) >= _SAME_BOX
-        score, rival = (hints[each, 4].max(initial=0) for each in (own >= _SAME_BOX, (own > 0) & ~is_tracked))
-        if max(score, rival) < _RIVAL:  # no evidence either way
-            return self._confirmed.get(person.number, True)
-        is_clear = bool(rival < max(_CLEARER * score, _RIVAL))
-        if not is_clear and person.number not in self._confirmed:
-            self._report(person, time)
-        self._confirmed[person.number] = is_clear
-        return is_clear
+        return kept
 
     def finish(self) -> None:
         """Raise OptionError if there are picks after the end of the video."""
@@ -265,108 +243,11 @@ class _Selection:
     def _report(self, person: Person, time: Fraction) -> None:
         if self._region.on_doubt is not None:
             left, top, right, bottom = (max(0, round(float(value))) for value in box_of(person.joints))
-            message = f"person {person.number} is hidden from {float(time):.1f} s on, until they are recognised"
+            hidden = f"person {person.number} is hidden from {float(time):.1f} s on"
+            message = f"{hidden}, until they are recognised"
+            if self._region.others and (same := person.lookalikes & self._region.numbers):
+                message = f"{hidden}, as they may be person {min(same)}"
             self._region.on_doubt(Doubt(time, (left, top, right - left, bottom - top), message))
-
-
-class Recognition:
-    """Recognises people by the colours of their clothes after they may have been confused with others."""
-
-    def __init__(self) -> None:
-        # By number: colours of clothes; people with whom they may be confused; time since when they are recognised.
-        self._colours: dict[int, Float32Array] = {}
-        self._near: dict[int, set[int]] = {}
-        self._since: dict[int, Fraction] = {}
-        self._next = Fraction(0)  # time of the next comparison
-
-    def advance(
-        self, frame: UInt8Array, people: Sequence[Person], time: Fraction, doubtful: Collection[int]
-    ) -> set[int]:
-        """Return the numbers of people who are recognised in the next frame (H, W, 3).
-
-        doubtful: numbers of people whose identity is in doubt. Without any, the result may be empty.
-        """
-        if time < self._next and not any(person.number in doubtful for person in people):
-            return set()
-        self._next = time + _INTERVAL
-        visible = self._visible_colours(frame, people)
-        for person, row in zip(people, _close(people, _CONFUSION), strict=True):
-            number, colours = person.number, visible.get(person.number)
-            others = [people[index] for index in np.flatnonzero(row).tolist()]
-            near = {other.number for other in others}
-            self._near[number] = near | self._near.get(number, set()) if number in doubtful else near
-            if colours is not None and number not in doubtful:
-                known = self._colours.setdefault(number, colours.copy())
-                known += np.float32(_LEARNING_RATE) * (colours - known)
-            # People with extrapolated positions cannot be hidden reliably next to this one.
-            is_clear = all(is_certain(other.joints) for other in others)
-            if colours is not None and is_clear and self._matches(number, colours):
-                self._since.setdefault(number, time)
-            else:
-                self._since.pop(number, None)
-        return {number for number, since in self._since.items() if number in visible and time - since >= _DURATION}
-
-    def _visible_colours(self, frame: UInt8Array, people: Sequence[Person]) -> dict[int, Float32Array]:
-        """The `clothes_colours` of all people who are not occluded, by number."""
-        scale = min(1.0, _SHORT_SIDE / min(frame.shape[:2]))
-        size = max(1, round(frame.shape[0] * scale)), max(1, round(frame.shape[1] * scale))
-        image = ops.to_host(ops.resize_image(frame, size))
-        factors = np.array([size[1] / frame.shape[1], size[0] / frame.shape[0], 1, 1], np.float32)
-        feet = np.array([person.joints[:, 1].max() for person in people])
-        is_behind = np.any(_close(people, _OCCLUSION) & (feet[:, None] < feet), axis=1).tolist()
-        return {
-            person.number: clothes_colours(image, person.joints * factors)
-            for person, is_occluded in zip(people, is_behind, strict=True)
-            if not is_occluded and is_certain(person.joints)
-        }
-
-    def _matches(self, number: int, colours: Float32Array) -> bool:
-        """Whether these colours match the clothes of a person, and of nobody with whom they may be confused."""
-        others = self._near[number]
-        if not self._colours.keys() >= {number, *others}:
-            return False
-        own = colour_difference(colours, self._colours[number])
-        least = own + _OTHER_CLOTHES
-        return own < _SAME_CLOTHES and all(colour_difference(colours, self._colours[n]) > least for n in others)
-
-
-class Encounters:
-    """Records when each person could first be confused with another, regardless of who stays visible.
-
-    Attributes:
-        lost: The time at which a person was first occluded, or returned after they were lost; by number.
-        met: The times at which a person first came close to others, by their numbers; by number.
-    """
-
-    def __init__(self) -> None:
-        self.lost: dict[int, Fraction] = {}
-        self.met: dict[int, dict[int, Fraction]] = {}
-        self._known, self._before = set[int](), set[int]()
-
-    def advance(self, people: Sequence[Person], time: Fraction) -> None:
-        """Add the people in the next frame."""
-        close = _close(people)
-        for person, row in zip(people, close, strict=True):
-            if _is_lost(person, self._known - self._before):
-                self.lost.setdefault(person.number, time)
-            for index in np.flatnonzero(row).tolist():
-                self.met.setdefault(person.number, {}).setdefault(people[index].number, time)
-        self._before = {person.number for person in people}
-        self._known |= self._before
-
-
-def _is_lost(person: Person, absent: Collection[int]) -> bool:
-    """Whether a person is occluded, or was lost: absent are the numbers of known people not in the last frame."""
-    return person.number in absent or not is_certain(person.joints)
-
-
-def _close(people: Sequence[Person], limit: float = _SWITCH) -> ops.Mask:
-    """Which pairs of people are closer than `limit` torsos, (n, n); False on the diagonal."""
-    centres = np.array([person.joints[TRUNK, :2].mean(0) for person in people], np.float32).reshape(-1, 2)
-    torsos = np.array([torso_of(person.joints) for person in people], np.float32)
-    distances = np.linalg.norm(centres[:, None] - centres, axis=2)
-    close = distances < limit * np.minimum(torsos[:, None], torsos)
-    return np.asarray(close & ~np.eye(len(people), dtype=bool))
 
 
 def check_times(pick: Pick) -> None:
@@ -400,43 +281,64 @@ def _person_at(pick: Pick, people: Sequence[Person], size: tuple[int, int]) -> P
             f"nobody was found at {pick.place}; choose a point in the middle of a person, in a frame where the "
             "`preview` shows that they are found"
         )
-    return min(candidates, key=lambda person: float(np.linalg.norm(person.joints[TRUNK, :2].mean(0) - pick[:2])))
+    shown = [person for person in candidates if silhouette(person, small, _CELL)[cell]] or candidates
+    return min(shown, key=lambda person: float(np.linalg.norm(person.joints[TRUNK, :2].mean(0) - pick[:2])))
 
 
-def _visible(people: Sequence[Person], kept: Sequence[Person], heads: Float32Array) -> Float32Array:
+def _visible(
+    people: Sequence[Person], kept: Sequence[Person], found: Segmentation, heads: Float32Array
+) -> Float32Array:
     """Opacity (H, W), 1 on the `kept` people, and 0 on all others. heads: opacity of all heads, (H, W)."""
-    size = -(-heads.shape[0] // _CELL), -(-heads.shape[1] // _CELL)
-    visible = np.zeros(size, bool)
-    for person in kept:
-        own = occupied([person], size, cell=_CELL, margin=0.0 if person.outlines else _KEPT_MARGIN)
-        visible |= ops.dilate(own.astype(np.float32), _BORDER * torso_of(person.joints) / _CELL) > 0
-    if visible.any():
-        numbers = {person.number for person in kept}
-        others = occupied([p for p in people if p.number not in numbers], size, cell=_CELL, margin=_HIDDEN_MARGIN)
-        visible &= ~(others | _unknown_heads(ops.to_host(ops.resize_map(heads, size)), people, kept))
-    opacity = ops.resize_map(visible.astype(np.float32), (heads.shape[0], heads.shape[1]))
-    return ops.to_device(opacity, ops.device_of(heads))
+    size = heads.shape[0], heads.shape[1]
+    cell = max(1.0, min(size) / (2 * min(found.somebody.shape)))
+    shape = round(size[0] / cell), round(size[1] / cell)
+    masks = [ops.resize_map(each, shape) for each in found.masks]
+    tracks = {person.number: silhouette(person, shape, cell) for person in people}
+    owners, theirs = _owners(tracks, [each >= _OWN for each in masks]), np.zeros(shape, np.float32)
+    for number in (person.number for person in kept):
+        others = [*(each >= _OWN for each in masks), *(each for other, each in tracks.items() if other != number)]
+        if number in owners:
+            theirs += masks[owners[number]]
+        elif not any((tracks[number] & each).any() for each in others):  # too small to be segmented, but alone
+            theirs += tracks[number]
+    own = theirs >= _OWN
+    if not own.any():
+        return np.zeros(size, np.float32)
+    foreign = ops.resize_map(found.somebody, shape) - theirs >= _FOREIGN
+    for number in tracks.keys() - {person.number for person in kept}:
+        foreign |= tracks[number] & ~own
+    foreign |= _other_heads((ops.to_host(ops.resize_map(heads, shape)) >= 0.5) & ~foreign, own, kept, cell)
+    to_own, to_foreign, length = ops.depth(~own), ops.depth(~foreign), float(own.sum() / len(kept)) ** 0.5
+    visible = (to_own <= _BORDER * length + 2) & (to_foreign > 1 + _GAP * length + 2 * to_own)
+    return ops.resize_map(visible.astype(np.float32), size)
 
 
-def _unknown_heads(heads: Float32Array, people: Sequence[Person], kept: Sequence[Person]) -> ops.Mask:
-    """A mask (h, w) of the heads that belong to none of the `kept` people, with a margin. heads: opacity (h, w).
+def _owners(tracks: Mapping[int, ops.Mask], masks: Sequence[ops.Mask]) -> dict[int, int]:
+    """The index of the mask of each tracked person, by number, where neither fits anybody else nearly as well."""
+    overlaps = np.array([[(a & b).sum() / max(1, (a | b).sum()) for b in masks] for a in tracks.values()])
+    found = {}
+    for row, number in enumerate(tracks if masks else ()):
+        index = int(overlaps[row].argmax())
+        if overlaps[row, index] >= max(_SAME_MASK, 1.5 * np.delete(overlaps[:, index], row).max(initial=0)):
+            found[number] = index
+    return found
 
-    Below heads that belong to nobody in `people`, it includes the place of a body.
+
+def _other_heads(heads: ops.Mask, own: ops.Mask, kept: Sequence[Person], cell: float) -> ops.Mask:
+    """The pieces of a mask of heads (h, w) that belong to none of the `kept` people, whose cells are `own`.
+
+    Two people may be segmented as one, such as somebody who carries a child.
     """
-    count, numbers = ops.pieces(heads >= 0.5)
-    own, known = (
-        [(head_of(person.joints) / _CELL, _SAME_HEAD * torso_of(person.joints) / _CELL) for person in group]
-        for group in (kept, people)
-    )
-    found = np.zeros(heads.shape, np.float32)
-    for number in range(1, count + 1):
-        mask = numbers == number
-        rows, columns = np.nonzero(mask)
-        centre = np.array([columns.mean(), rows.mean()])
-        if all(np.linalg.norm(centre - head) > limit for head, limit in own):
-            height = float(np.ptp(rows))
-            found = np.maximum(found, ops.dilate(mask.astype(np.float32), height / 2 + 2))
-            if all(np.linalg.norm(centre - head) > limit for head, limit in known):
-                (left, top), (right, bottom) = centre - (1.5 * height, 0), centre + np.array((1.5, 7)) * height
-                found[max(0, int(top)) : int(bottom) + 1, max(0, int(left)) : int(right) + 1] = 1
-    return found > 0
+    count, numbers = ops.pieces(heads)
+    is_other = np.arange(count + 1) > 0
+    sizes = np.bincount(numbers[own], minlength=count + 1) * is_other
+    rows, columns = np.indices(heads.shape) * cell
+    for person in kept:
+        if person.has_pose:
+            x, y = head_of(person.joints)
+            near = np.hypot(columns - x, rows - y) < _SAME_HEAD * torso_of(person.joints)
+        else:
+            near = silhouette(person, heads.shape, cell)
+        # One head for each person.
+        is_other[(np.bincount(numbers[near], minlength=count + 1) * (sizes > 0)).argmax()] = False
+    return np.asarray(is_other[numbers])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
@@ -20,7 +20,7 @@ from ..people import KnownPeople, box_of
 from ..people.body import head_of, torso_of
 from ..pipeline.people_list import Appearance, list_people
 from ..pipeline.progress import OnProgress
-from ..regions import Where
+from ..regions import Where, may_be_visible
 from .workspace import Film
 
 _KNOWN, _LIST = "known.npz", "people.json"
@@ -36,24 +36,6 @@ class Cast:
     known: KnownPeople
     people: Mapping[int, Appearance]
 
-    def within(self, where: Where, start: Fraction | float, end: Fraction | float) -> Where:
-        """The equivalent of `where` for the frames between two times.
-
-        Whether a person stays visible depends on whom they met in earlier frames, see `KeptPeople`.
-        """
-        if not where.keeps_people:
-            return where
-        everybody = {*self.people, *(number for person in self.people.values() for number in person.met)}
-        hidden = everybody & set(where.only_people) if where.only_people else everybody - set(where.keep_people)
-        until = {number: self.people[number].visible_until(hidden) for number in self.people.keys() - hidden}
-        shown = {
-            person.number
-            for time, people in self.known.between(start, end)
-            for person in people
-            if person.number in until and ((last := until[person.number]) is None or float(time) < last)
-        }
-        return replace(where, keep_people=tuple(sorted(shown)), only_people=())
-
     def person_in(self, box: Sequence[float], time: Fraction, where: Where) -> tuple[int | None, bool]:
         """The number of the person in a box (left, top, width, height) around a time, and whether they stay visible.
 
@@ -61,14 +43,16 @@ class Cast:
         """
         left, top, width, height = box
         corners = np.array([left, top, left + width, top + height], np.float32)
-        shown = self.within(where, time, time).keep_people
         best, found = (False, 0.0), None
         for _, people in self.known.between(time - _SEARCH_WINDOW, time + _SEARCH_WINDOW):
             for person in people:
                 share = float(overlap(corners, box_of(person.joints)[None])[0])
-                if share > 0 and (person.number not in shown, share) > best:
-                    best, found = (person.number not in shown, share), person.number
-        return found, found is not None and found in shown
+                is_visible = may_be_visible(person, where.keep_people) or (
+                    bool(where.only_people) and may_be_visible(person, where.only_people, others=True)
+                )
+                if share > 0 and (not is_visible, share) > best:
+                    best, found = (not is_visible, share), person.number
+        return found, found is not None and not best[0]
 
     def at(self, film: Film, time: float) -> list[dict[str, Any]]:
         """Numbers and boxes (left, top, width, height) of the people in a frame, the largest last."""

@@ -155,7 +155,7 @@ class Previewer:
         if cast is None:
             where, people = replace(where, keep_people=(), only_people=()), networks.people(still=info.is_image)
         else:
-            where, people = cast.within(where, clips[0].pts[0], clips[-1].pts[-1]), cast.known
+            people = cast.known
         region, flow, _ = region_for(networks, info, where, settings.library(), frames=frames, whole=False)
         method = assemble(settings.make_preset(), region, flow, seed=settings.seed, frames=frames, people=people)
         with ops.single_threaded():

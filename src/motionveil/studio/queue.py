@@ -15,7 +15,7 @@ from .._core.errors import MotionveilError, OptionError
 from .._core.sections import SECTION
 from ..pipeline.obfuscation import obfuscate_video
 from ..pipeline.progress import OnProgress, Progress
-from ..pipeline.runner import Section, Window
+from ..pipeline.runner import Section
 from ..pipeline.settings_file import Settings
 from ..pipeline.worker_process import WorkerDiedError, WorkerProcess
 from ..regions import Doubt, MovingShape
@@ -269,14 +269,10 @@ def play_section(
     """
     seed = secrets.randbits(63) if settings.seed is None else settings.seed
     section = Section(Fraction(start), Fraction(end), SECTION, seed)
-    where, cast = settings.where(), None
-    if people is not None:
-        context, cast = section.context(Window()), read_cast(people)
-        where = cast.within(where, context.start or 0, context.end or end)
     obfuscate_video(
-        source, target, where=where, library=settings.library(), preset=settings.make_preset(), section=section,
-        people=None if cast is None else cast.known, encoding=Encoding(repeatable=settings.seed is not None),
-        on_progress=on_progress,
+        source, target, where=settings.where(), library=settings.library(), preset=settings.make_preset(),
+        section=section, people=None if people is None else read_cast(people).known,
+        encoding=Encoding(repeatable=settings.seed is not None), on_progress=on_progress,
     )  # fmt: skip
 
 
