@@ -15,8 +15,8 @@ from benchmarks.hidden_pixels import packed
 from benchmarks.hiding_tools import Cost, Run
 from motionveil import ops
 from motionveil._core.atomic_files import hidden_name, remove
+from motionveil._core.concurrency import fork
 from motionveil._core.errors import OptionError
-from motionveil._core.streams import fork
 from motionveil.cli import obfuscate
 from motionveil.obfuscation.factory import assemble, choose_region
 from motionveil.pipeline.jobs import BatchSettings

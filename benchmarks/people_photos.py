@@ -22,7 +22,7 @@ from benchmarks.people_report import table
 from motionveil._core.atomic_files import write_file
 from motionveil._core.errors import InputError, OptionError
 from motionveil._core.types import Clip, Float32Array, UInt8Array
-from motionveil.detection.saliency import saliency_maps
+from motionveil.detection.templates import saliency_maps
 from motionveil.obfuscation.factory import choose_region
 from motionveil.people import People
 from motionveil.regions import Region, TemplateSaliency, everything_in

@@ -21,12 +21,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from motionveil._core.cores import THREADS
+from motionveil._core.concurrency import THREADS
 from motionveil.outputs.output_paths import plan
 from motionveil.pipeline.batch import BatchCallbacks, run_batch
 from motionveil.pipeline.jobs import BatchSettings, Job
 from motionveil.pipeline.obfuscation import Result
-from motionveil.pipeline.progress import BatchProgress
+from motionveil.pipeline.runner import BatchProgress
 
 _WORKERS = (b"ray::run_task", b"motionveil.pipeline.worker_process", b"--one\x001\x00")
 """What their command lines contain. A single worker is the measuring process itself."""

@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from ._core.types import Clip, Person, Point, VideoInfo
     from .audit import Attackers, Audit, audit_video
     from .detection.features import FEATURE_EXTRACTORS, DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
-    from .detection.saliency import saliency_maps
     from .detection.template_transfer import Found, find_templates
     from .detection.templates import (
         Template,
@@ -36,6 +35,7 @@ if TYPE_CHECKING:
         default_library,
         make_object_template,
         make_template,
+        saliency_maps,
     )  # fmt: skip
     from .fillers import (
         FILLERS,
@@ -56,8 +56,7 @@ if TYPE_CHECKING:
     from .models.engine import read_checkpoint
     from .models.weights import WEIGHTS, Weights, fetch_weights, find_weights
     from .noise import STATISTICS, NoiseField, NoiseStatistics
-    from .obfuscation.factory import build_obfuscator, make_filler
-    from .obfuscation.networks import Networks
+    from .obfuscation.factory import Networks, build_obfuscator, make_filler
     from .obfuscation.obfuscators import Explained, Obfuscator, Selective
     from .obfuscation.presets import PRESETS, Preset
     from .obfuscation.remembering import RememberingNetworks
@@ -66,8 +65,7 @@ if TYPE_CHECKING:
     from .pipeline.exports import Export, write_export, write_saliency
     from .pipeline.obfuscation import Result, obfuscate_video
     from .pipeline.people_list import Appearance, list_people
-    from .pipeline.progress import Progress
-    from .pipeline.runner import Window, first_frames
+    from .pipeline.runner import Progress, Window, first_frames
     from .regions import (
         REGIONS,
         Coverage,
@@ -95,8 +93,7 @@ if TYPE_CHECKING:
 
 _LAZY = {
     "audit": ("Attackers", "Audit", "audit_video"),
-    "obfuscation.factory": ("build_obfuscator", "make_filler"),
-    "obfuscation.networks": ("Networks",),
+    "obfuscation.factory": ("Networks", "build_obfuscator", "make_filler"),
     "pipeline.exports": ("Export", "write_export", "write_saliency"),
     "detection.features": ("FEATURE_EXTRACTORS", "DescriptorGrid", "FeatureExtractor", "PartsEncoder", "ViTEncoder"),
     "fillers": (
@@ -110,8 +107,7 @@ _LAZY = {
     "pipeline.arrays": ("obfuscate_frames", "obfuscate_image"),
     "people": ("KnownPeople", "People"),
     "pipeline.people_list": ("Appearance", "list_people"),
-    "pipeline.progress": ("Progress",),
-    "pipeline.runner": ("Window", "first_frames"),
+    "pipeline.runner": ("Progress", "Window", "first_frames"),
     "obfuscation.presets": ("PRESETS", "Preset"),
     "obfuscation.remembering": ("RememberingNetworks",),
     "regions": (
@@ -119,7 +115,6 @@ _LAZY = {
         "KeptPeople", "MaskVideo", "Pick", "Polygon", "Rectangle", "Region", "Strength", "TemplateSaliency", "Union",
         "Where", "WholeFrame",
     ),
-    "detection.saliency": ("saliency_maps",),
     "detection.templates": (
         "Template",
         "TemplateLibrary",
@@ -127,6 +122,7 @@ _LAZY = {
         "default_library",
         "make_object_template",
         "make_template",
+        "saliency_maps",
     ),
     "detection.template_transfer": ("Found", "find_templates"),
     "_core.types": ("Clip", "Person", "Point", "VideoInfo"),

@@ -15,10 +15,9 @@ from motionveil._core.errors import InputError
 from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
 from motionveil.obfuscation.obfuscators import Selective
-from motionveil.outputs.run_manifest import SourceFile
-from motionveil.pipeline.progress import Progress
-from motionveil.pipeline.runner import Window
+from motionveil.pipeline.runner import Progress, Window
 from motionveil.regions import Rectangle
+from motionveil.video import SourceFile
 
 from ..conftest import textured
 from ..pipeline.test_obfuscation import write

@@ -9,10 +9,8 @@ from skimage import data
 
 from motionveil import ops
 from motionveil._core.types import Float32Array, UInt8Array
-from motionveil.detection.features import DescriptorGrid, PartsEncoder
-from motionveil.detection.focus import index_of, pooled, tiles, windows
-from motionveil.detection.saliency import clamped_cosines
-from motionveil.detection.templates import built_in_library
+from motionveil.detection.features import DescriptorGrid, PartsEncoder, index_of, pooled, tiles, windows
+from motionveil.detection.templates import built_in_library, clamped_cosines
 from motionveil.regions import Coverage, TemplateSaliency
 
 from ..conftest import BRIGHT, BrightnessExtractor, clips_of

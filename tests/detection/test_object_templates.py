@@ -13,10 +13,15 @@ from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import Point, UInt8Array
 from motionveil.cli.template import show
 from motionveil.detection.features import DescriptorGrid
-from motionveil.detection.saliency import saliency_maps
-from motionveil.detection.templates import Template, TemplateLibrary, built_in_library, is_vague, make_object_template
-from motionveil.obfuscation.factory import choose_region
-from motionveil.obfuscation.networks import Networks
+from motionveil.detection.templates import (
+    Template,
+    TemplateLibrary,
+    built_in_library,
+    is_vague,
+    make_object_template,
+    saliency_maps,
+)
+from motionveil.obfuscation.factory import Networks, choose_region
 from motionveil.regions import Where
 
 from ..conftest import clips_of

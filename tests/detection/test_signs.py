@@ -17,10 +17,8 @@ from motionveil import Window, obfuscate_video, open_source
 from motionveil._core.errors import TemplateError
 from motionveil._core.types import Clip, Part, UInt8Array
 from motionveil.detection.features import SIGNS_PATH, SignsEncoder
-from motionveil.detection.saliency import saliency_maps
-from motionveil.detection.templates import GROUPS, SIGNS, Template, built_in_library, check_fingerprints
-from motionveil.obfuscation.factory import choose_region
-from motionveil.obfuscation.networks import Networks
+from motionveil.detection.templates import GROUPS, SIGNS, Template, built_in_library, check_fingerprints, saliency_maps
+from motionveil.obfuscation.factory import Networks, choose_region
 from motionveil.regions import TemplateSaliency, Where, everything_in, seen
 
 from ..conftest import textured

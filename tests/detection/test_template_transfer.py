@@ -19,8 +19,7 @@ from motionveil.detection.features import PartsEncoder, ViTEncoder
 from motionveil.detection.template_transfer import draw_found, find_templates
 from motionveil.detection.templates import GROUPS, Template, TemplateLibrary, built_in_library
 from motionveil.noise import KINETICS, NoiseStatistics
-from motionveil.obfuscation.factory import build_obfuscator, choose_templates
-from motionveil.obfuscation.networks import Networks
+from motionveil.obfuscation.factory import Networks, build_obfuscator, choose_templates
 from motionveil.obfuscation.presets import PRESETS, get_preset
 from motionveil.pipeline.obfuscation import obfuscate_video
 from motionveil.pipeline.runner import Window, first_frames

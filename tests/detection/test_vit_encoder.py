@@ -14,8 +14,7 @@ from motionveil import ops
 from motionveil._core.errors import OptionError, TemplateError, WeightsError
 from motionveil._core.types import Point
 from motionveil.detection.features import BACKBONES, ViTEncoder
-from motionveil.detection.saliency import matched, saliency_maps
-from motionveil.detection.templates import make_template, template_of
+from motionveil.detection.templates import make_template, matched, saliency_maps, template_of
 from motionveil.models.vit import DescriptorTransformer
 from motionveil.models.weights import WEIGHTS
 

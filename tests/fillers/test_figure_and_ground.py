@@ -14,10 +14,9 @@ import motionveil
 from motionveil import drawing, ops
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Part, UInt8Array
-from motionveil.fillers import FigureAndGround, draws_ground
+from motionveil.fillers import FigureAndGround
 from motionveil.flow import DISFlow, camera_motion, with_motion
-from motionveil.obfuscation.factory import choose_region
-from motionveil.obfuscation.networks import Networks
+from motionveil.obfuscation.factory import Networks, choose_region
 from motionveil.obfuscation.obfuscators import Selective
 from motionveil.obfuscation.presets import PRESETS, Preset
 from motionveil.obfuscation.settings_warnings import weaknesses
@@ -233,8 +232,9 @@ def test_the_preset_and_the_filler_both_mean_whole_frames(preset: Preset) -> Non
 
 
 def test_only_this_filler_draws_a_ground() -> None:
-    assert [name for name in motionveil.FILLERS if draws_ground(name)] == ["figure_and_ground"]
-    assert not draws_ground("unknown")
+    secure = motionveil.PRESETS["secure"]
+    assert [name for name in motionveil.FILLERS if secure.with_filler(name).covers_all] == ["figure_and_ground"]
+    assert not replace(secure, filler="unknown").covers_all
     assert not PRESETS["secure"].covers_all
     assert "on_ground" not in PRESETS["secure"].as_record(), "its records are as they were"
     assert Preset.from_record(json.loads(json.dumps(PRESET.as_record()))) == PRESET

@@ -9,9 +9,7 @@ import pytest
 
 from motionveil import ops
 from motionveil._core.types import Clip, Float32Array, Part, Person, UInt8Array
-from motionveil.fillers.background import Background
-from motionveil.fillers.figures import HAIR, SKIN, draw_figure, draw_others, wardrobe
-from motionveil.fillers.stand_in import StandIn
+from motionveil.fillers.stand_in import HAIR, SKIN, Background, StandIn, draw_figure, draw_others, wardrobe
 from motionveil.flow import DISFlow, with_motion
 from motionveil.people.body import occupied
 

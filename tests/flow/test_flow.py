@@ -12,7 +12,7 @@ from motionveil import ops
 from motionveil._core.errors import DependencyError, OptionError
 from motionveil._core.types import UInt8Array
 from motionveil.flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator, RAFTFlow, with_motion
-from motionveil.flow.dis import PreparedFrame
+from motionveil.flow.motion import PreparedFrame
 
 from ..conftest import ConstantFlow, clips_of, textured
 

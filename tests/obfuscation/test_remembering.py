@@ -7,7 +7,7 @@ import numpy as np
 from motionveil._core.types import UInt8Array
 from motionveil.fillers import IidNoise
 from motionveil.flow import DISFlow
-from motionveil.obfuscation.networks import Networks
+from motionveil.obfuscation.factory import Networks
 from motionveil.obfuscation.obfuscators import Selective, gpu_of
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.obfuscation.remembering import CachedFlow, RememberingNetworks, ResultCache

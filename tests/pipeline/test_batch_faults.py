@@ -17,13 +17,13 @@ import numpy as np
 import pytest
 
 from motionveil import InputError, OutputError, Where
-from motionveil._core.cores import THREADS, cores, share_of_cores
+from motionveil._core.concurrency import THREADS, cores, share_of_cores
 from motionveil.obfuscation.presets import get_preset
 from motionveil.outputs.ledger import LEDGER, Ledger
 from motionveil.outputs.output_paths import plan
 from motionveil.pipeline.batch import BatchCallbacks, BatchResult, run_batch
 from motionveil.pipeline.jobs import BatchSettings, Job, Outcome, TemporaryError
-from motionveil.pipeline.progress import BatchProgress, OnProgress
+from motionveil.pipeline.runner import BatchProgress, OnProgress
 from motionveil.regions import Rectangle
 
 from ..conftest import textured

@@ -22,8 +22,7 @@ from motionveil.outputs.ledger import Ledger
 from motionveil.pipeline.batch import Batch, BatchResult, run_batch
 from motionveil.pipeline.jobs import BatchSettings, Job, Outcome, divide, planned_sections
 from motionveil.pipeline.obfuscation import Result, obfuscate_video
-from motionveil.pipeline.progress import Progress
-from motionveil.pipeline.runner import Section, Window
+from motionveil.pipeline.runner import Progress, Section, Window
 from motionveil.regions import Rectangle
 from motionveil.video import EncodedPart, VideoWriter, probe
 

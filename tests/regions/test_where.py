@@ -66,7 +66,7 @@ def test_masks_hide_and_keep(tmp_path: Path) -> None:
 
 
 def test_no_network_is_loaded_where_none_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("motionveil.obfuscation.networks.Networks.extractor", None)
+    monkeypatch.setattr("motionveil.obfuscation.factory.Networks.extractor", None)
     assert isinstance(motionveil.build_obfuscator(where=Where(whole_frame=True)).region, WholeFrame)
     assert motionveil.build_obfuscator(where=Where(hide=(), areas=(LEFT,))).region is LEFT
     with pytest.raises(TypeError):

@@ -11,7 +11,7 @@ import av
 import numpy as np
 import numpy.typing as npt
 
-from motionveil._core.cores import ordinary_scheduling
+from motionveil._core.concurrency import ordinary_scheduling
 from motionveil._core.types import UInt8Array
 
 Planes = tuple[npt.NDArray[Any], npt.NDArray[Any], npt.NDArray[Any]]

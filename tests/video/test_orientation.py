@@ -11,7 +11,7 @@ import pytest
 
 from motionveil._core.types import UInt8Array
 from motionveil.video import open_source
-from motionveil.video.stream import orientation
+from motionveil.video.decoder import orientation
 
 from .films import make_film, picture
 

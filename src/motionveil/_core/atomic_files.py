@@ -10,8 +10,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Self
 
+from .concurrency import interrupts
 from .errors import InputError, OutputError
-from .interrupts import interrupts
 
 try:
     import fcntl

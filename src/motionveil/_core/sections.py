@@ -6,6 +6,8 @@ each section, in a single pass too.
 
 from fractions import Fraction
 
+import numpy as np
+
 SECTION = 600.0  # seconds
 DETECTION_LEAD, NOISE_LEAD = 4.0, 2.0
 """Seconds before a section at which detection, and then the noise that depends on it, are reset."""
@@ -22,3 +24,24 @@ class Sections:
         """Return the section number at its reset frame, `lead` seconds ahead of it; None for other frames."""
         before, self._number = self._number, max(0, int((time + self._lead) // self._length))
         return None if before == self._number else self._number
+
+
+class Renewals:
+    """The random generators of one video: `first`, and another for each later section.
+
+    Args:
+        seed: Seeds all generators. None draws from the operating system's entropy.
+        section: Length of a section in seconds.
+    """
+
+    def __init__(self, seed: int | None, section: float = SECTION) -> None:
+        self._seed = np.random.SeedSequence(seed)
+        self._sections = Sections(section, NOISE_LEAD)
+        self.first = np.random.default_rng(self._seed)
+
+    def at(self, time: Fraction) -> np.random.Generator | None:
+        """Return a new generator at each section boundary, otherwise None."""
+        number = self._sections.begins(time)
+        if not number:
+            return None
+        return np.random.default_rng(np.random.SeedSequence(self._seed.entropy, spawn_key=(number,)))

@@ -12,8 +12,8 @@ import cv2
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import Stages
 from .._core.errors import OptionError
-from .._core.streams import Stages
 from .._core.types import Clip, Float32Array, UInt8Array
 from ..obfuscation.obfuscators import Stage
 from ..pipeline.runner import Window

@@ -11,8 +11,7 @@ from .. import ops
 from .._core.errors import WeightsError
 from .._core.types import Float32Array, UInt8Array
 from ..detection.features import PartsEncoder
-from ..detection.saliency import saliency_maps
-from ..detection.templates import GROUPS, built_in_library
+from ..detection.templates import GROUPS, built_in_library, saliency_maps
 from ..models.engine import load_network
 
 OWN = "the person in the original"

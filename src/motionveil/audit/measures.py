@@ -17,8 +17,7 @@ from .._core.errors import DependencyError
 from .._core.types import Float32Array, UInt8Array
 from ..detection.features import FeatureExtractor, PartsEncoder
 from ..detection.people import overlap
-from ..detection.saliency import Cells, clamped_cosines, refine
-from ..detection.templates import GROUPS, Template, built_in_library
+from ..detection.templates import GROUPS, Cells, Template, built_in_library, clamped_cosines, refine
 from .detectors import EVERYBODY, Detector
 from .footage import SMALLEST, Excerpt, ExcerptChooser, Pair, PairReader, hidden_area, shares
 

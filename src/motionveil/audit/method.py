@@ -14,8 +14,7 @@ from .._core.atomic_files import read_small_text
 from .._core.errors import OptionError
 from .._core.types import Clip
 from ..detection.templates import TemplateLibrary, default_library
-from ..obfuscation.factory import assemble, make_filler
-from ..obfuscation.networks import Networks
+from ..obfuscation.factory import Networks, assemble, make_filler
 from ..obfuscation.obfuscators import Selective
 from ..obfuscation.presets import Preset
 from ..outputs.output_paths import side_paths

@@ -9,7 +9,7 @@ from tqdm import tqdm
 from .._core.printable import printable
 from ..pipeline.batch import BatchCallbacks
 from ..pipeline.jobs import Job
-from ..pipeline.progress import BatchProgress, Progress
+from ..pipeline.runner import BatchProgress, Progress
 from ..video import source_name
 from .terminal import say
 

@@ -9,8 +9,8 @@ from typing import Any
 
 import click
 
+from .._core.concurrency import interrupts
 from .._core.errors import MotionveilError
-from .._core.interrupts import interrupts
 from .._core.printable import printable
 from .groups import LazyGroup
 from .signals import INTERRUPT_MESSAGE, INTERRUPTED

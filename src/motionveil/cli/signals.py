@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from types import FrameType
 
-from .._core.interrupts import interrupts, restored_signal_handlers
+from .._core.concurrency import interrupts, restored_signal_handlers
 
 INTERRUPTED = 130
 INTERRUPT_MESSAGE = "motionveil: interrupted; no partial output was kept"

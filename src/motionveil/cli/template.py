@@ -13,25 +13,25 @@ from .. import drawing
 from .._core.errors import OptionError, OutputError, TemplateError
 from .._core.types import Point, UInt8Array
 from ..detection.features import FeatureExtractor, PartsEncoder, ViTEncoder
-from ..detection.saliency import background, saliency_maps
 from ..detection.template_transfer import draw_found
 from ..detection.templates import (
     GROUPS,
     OBJECT_FEATURES,
     Template,
     TemplateLibrary,
+    background,
     built_in_library,
     change_user_library,
     default_library,
     is_vague,
     make_object_template,
     make_template,
+    saliency_maps,
     template_of,
     user_library_path,
 )
 from ..models.engine import read_vector
-from ..obfuscation.factory import OBJECT_COVERAGE, choose_templates
-from ..obfuscation.networks import Networks
+from ..obfuscation.factory import OBJECT_COVERAGE, Networks, choose_templates
 from ..obfuscation.presets import get_preset
 from ..pipeline.runner import Window, first_frames
 from ..video import read_picture

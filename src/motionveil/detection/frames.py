@@ -10,8 +10,8 @@ from typing import Any, Literal, NamedTuple, TypeVar
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import fork
 from .._core.sections import DETECTION_LEAD, Sections
-from .._core.streams import fork
 from .._core.types import Clip, Float32Array, Person, UInt8Array
 from ..flow import FlowEstimator
 

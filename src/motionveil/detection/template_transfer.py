@@ -12,8 +12,7 @@ from .. import drawing, ops
 from .._core.errors import TemplateError
 from .._core.types import Float32Array, Point, UInt8Array
 from .features import FeatureExtractor
-from .saliency import clamped_cosines, saliency_maps, to_frame
-from .templates import Template, template_of
+from .templates import Template, clamped_cosines, saliency_maps, template_of, to_frame
 
 _MIN_SIMILARITY = 0.8  # minimum cosine similarity of a match
 

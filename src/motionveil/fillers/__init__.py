@@ -28,8 +28,3 @@ FILLERS: dict[str, Callable[..., Filler]] = {
     "resample": Resampling,
 }
 """Fillers by name. To add one, write a module and add a line here. Names with a suffix are published settings."""
-
-
-def draws_ground(name: str) -> bool:
-    """Whether the named filler also draws the background, and so replaces whole frames."""
-    return bool(getattr(FILLERS.get(name), "draws_ground", False))

@@ -10,11 +10,11 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.sections import SECTION
+from .._core.sections import SECTION, Renewals
 from .._core.types import Clip, Float32Array, UInt8Array
-from ..detection.saliency import heads_in
+from ..detection.templates import heads_in
 from ..flow import camera_motion
-from ..noise import NoiseField, NoiseStatistics, Renewals, default_grain, hidden_motion, with_stiff_heads
+from ..noise import NoiseField, NoiseStatistics, default_grain, hidden_motion, with_stiff_heads
 from .filler import Filler
 
 Ground = Literal["camera", "still"]

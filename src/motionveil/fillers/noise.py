@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from .. import ops
-from .._core.sections import SECTION
+from .._core.sections import SECTION, Renewals
 from .._core.types import Clip, UInt8Array
-from ..detection.saliency import heads_in
-from ..noise import NoiseField, NoiseStatistics, Palette, Renewals, Transport, draw_noise, statistics_of
+from ..detection.templates import heads_in
+from ..noise import NoiseField, NoiseStatistics, Palette, Transport, draw_noise, statistics_of
 from ..noise.region import hidden_motion, relief, with_stiff_heads
 from .filler import Filler
 
@@ -28,7 +28,7 @@ class MotionNoise(Filler):
             rigidly.
         seed: None draws from the operating system's entropy and stores nothing. With a known seed, results are
             reproducible, and pixels that are not fully covered can be recovered.
-        section: Seconds after which all noise has been replaced, see `noise.Renewals`.
+        section: Seconds after which all noise has been replaced, see `sections.Renewals`.
 
     Raises:
         OptionError: For invalid settings.

@@ -2,8 +2,7 @@
 
 from collections.abc import Callable
 
-from .dis import DISFlow, FarnebackFlow
-from .motion import FlowEstimator, camera_motion, shows_another_scene, with_motion
+from .motion import DISFlow, FarnebackFlow, FlowEstimator, camera_motion, shows_another_scene, with_motion
 from .raft import RAFTFlow
 
 FLOW_ESTIMATORS: dict[str, Callable[..., FlowEstimator]] = {

@@ -1,13 +1,11 @@
-"""The noise of one video, and its renewal: the noise of each section is independent of earlier sections."""
+"""The noise of one video: particles or a warped image, which move with the optical flow."""
 
-from fractions import Fraction
 from typing import Literal, get_args
 
 import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.sections import NOISE_LEAD, SECTION, Sections
 from .._core.types import Float32Array, UInt8Array
 from .colours import PALETTES, WIDE, NoiseStatistics, Palette, table_of
 from .image import NoiseImage
@@ -18,27 +16,6 @@ Transport = Literal["particles", "accumulated", "first_frame"]
 _MIN_PARTICLE_GRAIN = 4.0  # minimum grain in pixels of particles; finer noise would need too many
 _BLOB = 0.577  # standard deviation of a particle's blob relative to the grain, as wide as the splines of drawn noise
 _TEXTURE, _LIGHT = 0.8, 0.7  # contrast of shaded noise and of its shading, relative to noise without shading
-
-
-class Renewals:
-    """The random generators of one video: `first`, and another for each later section.
-
-    Args:
-        seed: Seeds all generators. None draws from the operating system's entropy.
-        section: Length of a section in seconds.
-    """
-
-    def __init__(self, seed: int | None, section: float = SECTION) -> None:
-        self._seed = np.random.SeedSequence(seed)
-        self._sections = Sections(section, NOISE_LEAD)
-        self.first = np.random.default_rng(self._seed)
-
-    def at(self, time: Fraction) -> np.random.Generator | None:
-        """Return a new generator at each section boundary, otherwise None."""
-        number = self._sections.begins(time)
-        if not number:
-            return None
-        return np.random.default_rng(np.random.SeedSequence(self._seed.entropy, spawn_key=(number,)))
 
 
 def default_grain(height: int, width: int) -> float:
@@ -133,7 +110,7 @@ class NoiseField:
         return ops.enlarge(self._blank, self._coloured(level), self._factor, top, left)
 
     def renew(self, generator: np.random.Generator) -> None:
-        """Replace the noise within a few frames by noise that depends on this generator only, see `Renewals`."""
+        """Replace the noise within a few frames by noise from this generator alone, see `sections.Renewals`."""
         (self.image or self._particles).renew(generator)
 
     def _coloured(self, level: Float32Array) -> UInt8Array:

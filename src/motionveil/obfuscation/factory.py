@@ -1,21 +1,27 @@
-"""Builds methods from settings: templates, region and filler."""
+"""Builds methods from settings: networks, templates, region and filler."""
 
 from __future__ import annotations
 
 import inspect
 import logging
+import types
+import typing
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from functools import cached_property, partial
+from math import isfinite
+from typing import Any, TypeVar
 
+from .._core.concurrency import share_of_cores
 from .._core.errors import OptionError, TemplateError
 from .._core.sections import SECTION
 from .._core.types import Part, UInt8Array
-from ..detection.features import FeatureExtractor, PartsEncoder
+from ..detection.features import FEATURE_EXTRACTORS, FeatureExtractor, PartsEncoder, SignsEncoder, ViTEncoder
+from ..detection.hub_detector import HubDetector
 from ..detection.template_transfer import Found, find_templates, not_found
 from ..detection.templates import GROUPS, SIGNS, Template, TemplateLibrary, built_in_library, default_library
 from ..fillers import FILLERS, Filler, StandIn
-from ..flow import DISFlow, FlowEstimator
+from ..flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator
 from ..noise import NoiseStatistics
 from ..people import People
 from ..regions import (
@@ -35,9 +41,12 @@ from ..regions import (
     WholeFrame,
     everything_in,
 )
-from .networks import Frames, Networks, create, frames_for
 from .obfuscators import Selective
-from .presets import PRESETS, Preset
+from .presets import PRESETS, Preset, get_preset
+
+Made = TypeVar("Made")
+Frames = Callable[[], UInt8Array | None]
+"""Returns frames (T, H, W, 3) spread over the first seconds of a source; None if it can be read only once."""
 
 _log = logging.getLogger(__name__)
 
@@ -51,6 +60,120 @@ _SIGNS = Coverage(
 OBJECT_COVERAGE = Coverage(
     thresholds=(0.3, 0.4), sure=0.6, margin=0.01, hold=0.4, look_back=0.3, keyframe_every=4, keyframe_seconds=0.16
 )
+
+_TYPE_NAMES = {float: "a number", int: "an integer", bool: "true or false", str: "a name"}
+
+
+class Networks:
+    """The feature extractor and flow estimator of a preset, loaded on first use and reused for further videos.
+
+    Args:
+        preset: Name of a preset, or a preset of your own.
+
+    Example:
+        ```
+        networks = Networks("secure")
+        for name in ("a.mp4", "b.mp4"):
+            obfuscate_video(name, f"veiled/{name}", networks=networks)
+        ```
+    """
+
+    def __init__(self, preset: str | Preset = "secure") -> None:
+        self.preset = get_preset(preset) if isinstance(preset, str) else preset
+        self._extractors: dict[bool, FeatureExtractor] = {}
+        self._people: dict[bool, People] = {}
+        self._others: dict[str, FeatureExtractor] = {}
+
+    def __repr__(self) -> str:
+        return f"Networks(preset={self.preset.name!r}, features={self.preset.features!r}, flow={self.preset.flow!r})"
+
+    def extractor(self, *, still: bool = False, frames: Frames | UInt8Array | None = None) -> FeatureExtractor:
+        """The extractor, for videos or single images.
+
+        Args:
+            still: For single images.
+            frames: Calibration data for precision='int8'.
+
+        Raises:
+            OptionError: For an unknown name or option.
+        """
+        if still not in self._extractors:
+            settings = self.preset.for_still() if still else self.preset
+            options = dict(settings.feature_options)
+            if settings.features == "parts" and not still:
+                # The other stages of a video run concurrently, on the other half of the cores.
+                options.setdefault("threads", share_of_cores(2))
+            if options.get("precision") == "int8" and settings.features == "parts":
+                raise OptionError("the features parts do not support int8; omit `precision`, or choose other features")
+            if options.get("precision") == "int8" and "examples" not in options:
+                options["examples"] = frames_for("calibrating int8", "choose another `precision`", frames)
+            self._extractors[still] = create("features", FEATURE_EXTRACTORS, settings.features, options)
+        return self._extractors[still]
+
+    def people(self, *, still: bool = False, objects: bool = False) -> People:
+        """The stage that detects and tracks people.
+
+        Args:
+            still: For single images.
+            objects: Whether the preset's detector is also used for objects; then it need not support people.
+
+        Raises:
+            MotionveilError: If the preset's detector cannot be used.
+        """
+        if still not in self._people:
+            is_used = self.preset.detector is not None and (not objects or self.detector.knows("person"))
+            second = self.detector.for_labels(["person"]) if is_used else None
+            self._people[still] = People(second=second, still=still)
+        return self._people[still]
+
+    def extractor_of(self, fingerprint: str) -> FeatureExtractor:
+        """The extractor that produced an object template. Raises the same errors as `ViTEncoder.of`."""
+        if fingerprint not in self._others:
+            self._others[fingerprint] = ViTEncoder.of(fingerprint, threads=share_of_cores(2))
+        return self._others[fingerprint]
+
+    @cached_property
+    def detector(self) -> HubDetector:
+        """The object detector. Raises MotionveilError if the preset has none, or if it fails to load."""
+        if self.preset.detector is None:
+            raise OptionError('objects are found by a detector; name one, such as `detector="facebook/detr-resnet-50"`')
+        return HubDetector(self.preset.detector, (), threads=share_of_cores(2))
+
+    @cached_property
+    def signs(self) -> FeatureExtractor:
+        """The extractor for text and number plates."""
+        return SignsEncoder(threads=share_of_cores(2))
+
+    @cached_property
+    def flow(self) -> FlowEstimator:
+        """The flow estimator. Raises OptionError for an unknown name or option."""
+        return create("flow", FLOW_ESTIMATORS, self.preset.flow, self.preset.flow_options)
+
+
+def create(kind: str, table: Mapping[str, Callable[..., Made]], name: str, options: Mapping[str, object]) -> Made:
+    """Instantiate a registered class by name. Raises OptionError for an unknown name or option."""
+    if name not in table:
+        raise OptionError(f"unknown {kind} {name!r}; choose from {', '.join(table)}")
+    known = inspect.signature(table[name]).parameters
+    if unknown := [option for option in options if option not in known]:
+        raise OptionError(f"the {kind} {name} has no option {unknown[0]}; omit it, or choose another `{kind}`")
+    check_values(f"the {kind} {name}", table[name], options)
+    try:
+        return table[name](**options)
+    except (TypeError, ValueError) as error:
+        given = ", ".join(f"{key}={value}" for key, value in options.items())
+        raise OptionError(f"the {kind} {name} does not accept {given} ({error})") from error
+
+
+def frames_for(purpose: str, remedy: str, frames: Frames | UInt8Array | None) -> UInt8Array:
+    """Return `frames`, calling it first if it is a function. Raises OptionError if there are none.
+
+    purpose, remedy: for the message, what the frames are needed for, and what to do without them.
+    """
+    found = frames() if callable(frames) else frames
+    if found is None:
+        raise OptionError(f"{purpose} needs a file that can be read twice (in Python, pass frames=); {remedy}")
+    return found
 
 
 def build_obfuscator(
@@ -337,3 +460,42 @@ def assemble(
         flow = flow.for_masks(sparse=any(isinstance(part, Everybody) for part in parts))
     people = people or People().for_video(section=section)
     return Selective(region, filler, flow, people if needs_people else None)
+
+
+def check_values(owner: str, target: Callable[..., object], options: Mapping[str, object]) -> None:
+    """Check options of basic types (numbers, booleans, strings) against the parameters' annotations.
+
+    Args:
+        owner: What the options belong to, for messages.
+        target: A class or function with annotated parameters.
+        options: Values by parameter name. Objects of other types are not checked.
+    """
+    while isinstance(target, partial):
+        target = target.func
+    try:
+        hints = typing.get_type_hints(target.__init__ if isinstance(target, type) else target)  # type: ignore[misc]
+    except NameError:  # annotations that are imported for type checkers only
+        return
+    for name, value in options.items():
+        if name not in hints or not isinstance(value, bool | int | float | str):
+            continue
+        is_union = typing.get_origin(hints[name]) in (typing.Union, types.UnionType)
+        kinds = typing.get_args(hints[name]) if is_union else (hints[name],)
+        if not any(_fits(value, kind) for kind in kinds):
+            choices = [f"one of {', '.join(map(str, typing.get_args(kind)))}" for kind in kinds if _is_literal(kind)]
+            expected = " or ".join([*choices, *(_TYPE_NAMES[kind] for kind in kinds if kind in _TYPE_NAMES)])
+            raise OptionError(f"invalid {name}={value!r:.60} for {owner}; give {expected or 'something else'}")
+
+
+def _is_literal(kind: Any) -> bool:
+    return typing.get_origin(kind) is typing.Literal
+
+
+def _fits(value: bool | int | float | str, kind: Any) -> bool:
+    if isinstance(value, float) and not isfinite(value):
+        return False
+    if kind in (Any, object) or (_is_literal(kind) and value in typing.get_args(kind)):
+        return True
+    if isinstance(value, bool | str):
+        return kind is type(value)
+    return kind is float or (kind is int and isinstance(value, int))

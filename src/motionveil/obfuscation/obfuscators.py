@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Protocol, TypeVar
 
 from .. import ops
-from .._core.streams import fork
+from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, UInt8Array
 from ..fillers import Filler, StandIn
 from ..flow import FlowEstimator, with_motion
@@ -27,7 +27,7 @@ class Obfuscator(Protocol):
 
 
 class Stage(Protocol):
-    """Yields the same items, possibly from another thread, see `streams.Stages`."""
+    """Yields the same items, possibly from another thread, see `concurrency.Stages`."""
 
     def __call__(self, items: Iterable[Item], /) -> Iterator[Item]: ...
 
@@ -90,7 +90,7 @@ class Selective:
     def explain(self, clips: Iterable[Clip], *, stage: Stage = iter) -> Iterator[Explained]:
         """Like `stream`, with originals, opacity and filling. Clips that already have flow keep it.
 
-        stage: wraps the stream between two steps; with `streams.Stages`, the steps run concurrently.
+        stage: wraps the stream between two steps; with `concurrency.Stages`, the steps run concurrently.
         """
         analysed = stage(with_motion(stage(clips), self.flow))
         if self.people is not None:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from .._core.errors import OptionError
-from ..fillers import StandIn, draws_ground
+from ..fillers import FILLERS, StandIn
 from ..regions import Coverage
 
 
@@ -66,7 +66,7 @@ class Preset:
     @property
     def covers_all(self) -> bool:
         """Whether whole frames are replaced: by `on_ground`, or because the filler also draws the ground."""
-        return self.on_ground or draws_ground(self.filler)
+        return self.on_ground or getattr(FILLERS.get(self.filler), "draws_ground", False)
 
     def for_still(self) -> Preset:
         """A copy for single images, with `still_options`."""

@@ -10,7 +10,7 @@ from .. import ops
 from .._core.types import Float32Array, UInt8Array
 from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
 from ..flow import FlowEstimator
-from .networks import Frames, Networks
+from .factory import Frames, Networks
 from .presets import Preset
 
 Result = TypeVar("Result")

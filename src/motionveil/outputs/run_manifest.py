@@ -2,20 +2,18 @@
 
 import hashlib
 import json
-import os
 import platform
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import asdict, is_dataclass
 from datetime import UTC, datetime
 from fractions import Fraction
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 import numpy as np
 
-from .._core.atomic_files import is_same, read_small_text
+from .._core.atomic_files import read_small_text
 from .._core.errors import InputError
 from ..detection.templates import TemplateLibrary, default_library
 from ..obfuscation.obfuscators import Obfuscator, Selective
@@ -48,58 +46,6 @@ def source_digest(source: str | Path | int) -> str | None:
     """The sha256 of a source; None if it is not a file (folders, cameras, streams)."""
     path = file_of(source)
     return None if path is None else file_digest(path)
-
-
-class SourceFile:
-    """Keeps the file of a source open, so that its hash is that of the data read, even if the file is replaced.
-
-    A context manager. Enter it before the source is opened for reading. Does nothing for sources that are not files.
-    """
-
-    def __init__(self, source: str | Path | int) -> None:
-        self._path = Path(str(source))
-        self._file = None
-        if file_of(source) is not None and self._path.is_file():
-            with suppress(OSError):  # the reader will report why
-                self._file = self._path.open("rb")
-        self._begin = self._state()
-
-    def _state(self) -> tuple[int, int] | None:
-        if self._file is None:
-            return None
-        status = os.fstat(self._file.fileno())
-        return status.st_size, status.st_mtime_ns
-
-    def check(self) -> None:
-        """Raise InputError if the file has been replaced. Call this after the source was opened for reading."""
-        if self._file is not None and not is_same(self._file.fileno(), self._path):
-            raise InputError(f"{self._path} was replaced while it was being opened: run the command again")
-
-    def digest(self, *, reopened: bool = False) -> tuple[str | None, str | None]:
-        """Return the sha256 of the data read, and a notice if the file was changed or replaced in the meantime.
-
-        The hash is None for sources that are not files, and if it is unknown which data was read: the file was
-        modified, or it was replaced and the reader opens it several times (`reopened`).
-        """
-        if self._file is None:
-            return None, None
-        self._file.seek(0)
-        found = hashlib.file_digest(self._file, "sha256").hexdigest()
-        name = source_name(self._path)
-        if self._state() != self._begin:
-            return None, f"{name} was modified while it was read, so the manifest contains no hash of it"
-        if is_same(self._file.fileno(), self._path):
-            return found, None
-        if reopened:
-            return None, f"{name} was replaced while it was read, so the manifest contains no hash of it"
-        return found, f"{name} was replaced while it was read; the manifest describes the version that was read"
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *error: object) -> None:
-        if self._file is not None:
-            self._file.close()
 
 
 def plain(value: Any) -> Any:

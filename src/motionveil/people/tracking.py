@@ -12,7 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.cores import share_of_cores
+from .._core.concurrency import share_of_cores
 from .._core.types import Float32Array, Person, UInt8Array
 from ..detection.frames import Frame
 from ..detection.people import Body, PersonDetector, PoseEstimator, Square, non_maximum_suppression, overlap

@@ -11,8 +11,7 @@ from .._core.errors import InputError, OptionError
 from .._core.types import Clip, UInt8Array
 from ..fillers import Filler
 from ..flow import DISFlow
-from ..obfuscation.factory import assemble, choose_region, where_of
-from ..obfuscation.networks import Networks
+from ..obfuscation.factory import Networks, assemble, choose_region, where_of
 from ..obfuscation.obfuscators import Obfuscator, Selective
 from ..obfuscation.presets import Preset
 from ..regions import Where

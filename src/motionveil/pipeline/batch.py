@@ -16,7 +16,7 @@ from .._core.errors import InputError, MotionveilError, NoFramesError, OptionErr
 from ..outputs.ledger import Ledger, mark
 from .jobs import BatchSettings, Division, Job, Outcome, TemporaryError, divide, remove_sections
 from .obfuscation import Result
-from .progress import BatchProgress, OnProgress, Progress
+from .runner import BatchProgress, OnProgress, Progress
 from .worker_process import WorkerDiedError
 from .workers import Processes, RayTasks
 

@@ -20,17 +20,14 @@ from .._core.atomic_files import move_into_place, read_small_text, temporary_pat
 from .._core.errors import InputError, OptionError, OutputError
 from .._core.types import Clip, Float32Array, UInt8Array
 from ..detection.features import FeatureExtractor
-from ..detection.saliency import background, matched, saliency_maps
-from ..detection.templates import Template, TemplateLibrary
+from ..detection.templates import Template, TemplateLibrary, background, matched, saliency_maps
 from ..flow import DISFlow, FlowEstimator, with_motion
-from ..obfuscation.factory import DEFAULT_HIDE, Choice, build_obfuscator, choose_templates
-from ..obfuscation.networks import Networks
+from ..obfuscation.factory import DEFAULT_HIDE, Choice, Networks, build_obfuscator, choose_templates
 from ..obfuscation.obfuscators import Selective
 from ..obfuscation.presets import PRESETS
 from ..outputs.run_manifest import plain, seed_text, source_digest
 from ..video import VideoWriter, images_in, images_matching, is_pattern, source_name
-from .progress import OnProgress
-from .runner import Run, Window
+from .runner import OnProgress, Run, Window
 
 EXPORTS = ("flow", "saliency", "noise", "mask")
 FLOW_FORMATS = ("flo", "npz")
@@ -234,7 +231,7 @@ def write_saliency(
         library, window, keep_names, overwrite, on_progress: See `write_export`, also for the result and the errors.
         networks: Networks to use. Default: `MAPS`.
         video: Also write the overlay.
-        match_first: Replace each template by its best match in the first frame, see `saliency.matched`.
+        match_first: Replace each template by its best match in the first frame, see `templates.matched`.
 
     Example:
         ```

@@ -1,6 +1,6 @@
 """Jobs of a batch: obfuscation of a file or of a section of a long one, and joining of sections.
 
-The noise of a section does not depend on earlier sections, see `noise.Renewals`. Detection depends on a few seconds
+The noise of a section does not depend on earlier sections, see `sections.Renewals`. Detection depends on a few seconds
 before and after, so these are processed with each section but not written.
 """
 
@@ -21,18 +21,16 @@ from pathlib import Path
 from typing import Any
 
 from .._core.atomic_files import Transaction, locked, read_small_text, remove
+from .._core.concurrency import interrupts
 from .._core.errors import MotionveilError, OptionError, OutputError
-from .._core.interrupts import interrupts
 from .._core.sections import DETECTION_LEAD, SECTION
 from ..detection.templates import TemplateLibrary
-from ..obfuscation.factory import where_of
-from ..obfuscation.networks import Networks
+from ..obfuscation.factory import Networks, where_of
 from ..obfuscation.obfuscators import Obfuscator
 from ..obfuscation.presets import Preset, get_preset
 from ..outputs.ledger import mark
 from ..outputs.output_paths import checked_side_paths
 from ..outputs.run_manifest import (
-    SourceFile,
     file_digest,
     library_versions,
     make_record,
@@ -41,10 +39,9 @@ from ..outputs.run_manifest import (
     settings_digest,
 )
 from ..regions import Doubt, Where, doubt_messages
-from ..video import EncodedPart, Encoding, VideoWriter, encoding_of_parts, file_of, source_name
+from ..video import EncodedPart, Encoding, SourceFile, VideoWriter, encoding_of_parts, file_of, source_name
 from .obfuscation import Result, obfuscate_video
-from .progress import OnProgress
-from .runner import Notices, Section, Window
+from .runner import Notices, OnProgress, Section, Window
 
 _FOLDER = ".sections-"
 _MAX_CONTEXT = 1.5  # seconds of context that detection may use; more would leave seams between sections

@@ -9,16 +9,15 @@ from typing import Any
 
 from .. import drawing, ops
 from .._core.atomic_files import Transaction
+from .._core.concurrency import fork
 from .._core.errors import OptionError
 from .._core.sections import SECTION
-from .._core.streams import fork
 from .._core.types import Float32Array, UInt16Array, VideoInfo
 from ..detection.template_transfer import draw_found
 from ..detection.templates import TemplateLibrary
 from ..fillers import Filler
 from ..flow import DISFlow, FlowEstimator
-from ..obfuscation.factory import Choice, assemble, choose_region, where_of
-from ..obfuscation.networks import Networks
+from ..obfuscation.factory import Choice, Networks, assemble, choose_region, where_of
 from ..obfuscation.obfuscators import Explained, Obfuscator, Selective, gpu_of, on_device, on_host
 from ..obfuscation.presets import Preset
 from ..outputs.output_paths import checked_side_paths
@@ -27,8 +26,7 @@ from ..outputs.run_manifest import make_record, recipe_of, settings_of, template
 from ..people import People
 from ..regions import Doubt, Region, Where, doubt_messages, sideways
 from ..video import Encoding, Target, VideoWriter, cover, source_name
-from .progress import OnProgress
-from .runner import Run, Section, Window
+from .runner import OnProgress, Run, Section, Window
 
 _NEARLY_ALL = 0.95  # mean fraction of the frame above which nearly everything is covered; even close-ups cover less
 
@@ -145,9 +143,8 @@ def obfuscate_video(
             networks, where = networks or Networks(preset or "secure"), where_of(hide, where)
             uses_templates = where.needs_templates and not (where.inverse or networks.preset.covers_all)
             selected = {*where.keep_people, *where.only_people}
-            method, recipe, choice = _selective(
-                run, networks, people, window, where, filler, library, seed, doubts, turns
-            )
+            method, choice = _selective(run, networks, people, window, where, filler, library, seed, doubts, turns)
+            recipe = _recipe(networks.preset, filler, where, library) if record else {}
         if choice.missing:
             run.notices.add(
                 f"{name}: {', '.join(choice.missing)} could not be found in the first frames and stays visible"
@@ -254,8 +251,8 @@ def _selective(
     seed: int | None,
     doubts: list[Doubt],
     turns: list[int],
-) -> tuple[Selective, dict[str, Any], Choice]:
-    """Build the selective method for the source of a run. Returns it with its `recipe_of` and templates.
+) -> tuple[Selective, Choice]:
+    """Build the selective method for the source of a run. Returns it with its templates.
 
     During the run, moments to review are added to `doubts`, and detected rotations of the video, in clockwise quarter
     turns, to `turns`.
@@ -278,9 +275,16 @@ def _selective(
     method = assemble(
         preset, region, flow, filler=filler, seed=seed, section=section, frames=run.first_frames, people=people
     )
+    return method, choice
+
+
+def _recipe(
+    preset: Preset, filler: str | Filler | None, where: Where, library: TemplateLibrary | None
+) -> dict[str, Any]:
+    """What a run manifest records about the selective method, see `recipe_of`."""
     if filler is not None and not isinstance(filler, str):  # an object cannot be recreated from a manifest
-        return method, {"preset": preset.name}, choice
-    return method, recipe_of(preset if filler is None else preset.with_filler(filler), where, library), choice
+        return {"preset": preset.name}
+    return recipe_of(preset if filler is None else preset.with_filler(filler), where, library)
 
 
 def region_for(

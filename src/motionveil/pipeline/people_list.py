@@ -17,8 +17,7 @@ from ..flow import FlowEstimator, with_motion
 from ..people import People, box_of
 from ..regions import Encounters
 from ..video import check_target
-from .progress import OnProgress
-from .runner import Run, Window
+from .runner import OnProgress, Run, Window
 
 _HEIGHT, _PER_ROW = 200, 8  # height in pixels of the pictures in a sheet, and their number per row
 _MIN_ASPECT = 0.75  # minimum width of a picture relative to its height, to leave room for its caption

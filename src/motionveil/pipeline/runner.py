@@ -1,8 +1,8 @@
-"""The common part of all runs over a source: opens it, reads it in stages, counts frames, and closes it."""
+"""The common part of all runs over a source: opens it, reads it in stages, reports progress, and closes it."""
 
 import time
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
@@ -13,16 +13,50 @@ from typing import Any, Self
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import Stages
 from .._core.errors import NoFramesError, SourceWarning
 from .._core.sections import DETECTION_LEAD
-from .._core.streams import Stages
 from .._core.types import Clip, UInt8Array, VideoInfo
 from ..obfuscation.obfuscators import Explained
-from ..outputs.run_manifest import SourceFile
-from ..video import Source, can_reread, open_source
-from .progress import OnProgress, Progress
+from ..video import Source, SourceFile, can_reread, open_source
 
 _LOOK_AHEAD = 2.0  # seconds after a section that are read too, because detections there may affect its last frames
+
+
+@dataclass(frozen=True)
+class Progress:
+    """Progress of a run.
+
+    Attributes:
+        done: Frames written so far.
+        total: Expected number of frames, approximately; None if unknown.
+        frames_per_second: Average speed since the start.
+    """
+
+    done: int
+    total: int | None
+    frames_per_second: float
+
+    @property
+    def seconds_left(self) -> float | None:
+        """Estimated seconds until the end; None if the length is unknown."""
+        if self.total is None or not self.frames_per_second:
+            return None
+        return max(0, self.total - self.done) / self.frames_per_second
+
+
+OnProgress = Callable[[Progress], None]
+
+
+@dataclass(frozen=True)
+class BatchProgress:
+    """The progress of a batch."""
+
+    done: int  # complete files, including those that were skipped
+    failed: int  # files that failed after all attempts
+    total: int  # all files
+    share: float  # fraction complete, weighted by file size, in [0, 1]
+    seconds_left: float | None  # None if unknown
 
 
 @dataclass(frozen=True)

@@ -16,10 +16,10 @@ import numpy as np
 
 from .._core.atomic_files import read_small_text
 from .._core.errors import OptionError
-from .._core.option_values import check_values
 from ..detection.templates import ATTRIBUTES, Template, TemplateLibrary, default_library
 from ..fillers import FILLERS
 from ..noise import PALETTES
+from ..obfuscation.factory import check_values
 from ..obfuscation.presets import PRESETS, Preset, get_preset
 from ..regions import MovingShape, Pick, Polygon, Rectangle, ShapeStep, Stroke, Where
 from ..video import Encoding

@@ -21,9 +21,8 @@ from contextlib import suppress
 from typing import Any, Generic, Self, TypeVar
 
 from .._core.atomic_files import remove_all_hidden
-from .._core.cores import THREADS
+from .._core.concurrency import THREADS, interrupts
 from .._core.errors import MotionveilError
-from .._core.interrupts import interrupts
 
 Value = TypeVar("Value")
 _PATIENCE = 10.0  # grace period before a process is killed, in seconds

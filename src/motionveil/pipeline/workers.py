@@ -11,12 +11,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from .._core.cores import THREADS, cores, share_of_cores
+from .._core.concurrency import THREADS, cores, restored_signal_handlers, share_of_cores
 from .._core.errors import DependencyError, OptionError
-from .._core.interrupts import restored_signal_handlers
 from ..detection.templates import default_library
 from .jobs import BatchSettings, Job, Outcome
-from .progress import OnProgress
+from .runner import OnProgress
 from .worker_process import WorkerProcess
 
 

@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from .. import ops
 from .._core.types import Float32Array, UInt8Array
-from ..detection.saliency import Cells
+from ..detection.templates import Cells
 from ..ops import Mask
 
 Labels = npt.NDArray[np.int32]

@@ -10,8 +10,8 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import fork
 from .._core.errors import OptionError
-from .._core.streams import fork
 from .._core.types import Clip, Float32Array, Part, Person, UInt8Array
 from ..detection.people import overlap
 from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, torso_of

@@ -13,10 +13,10 @@ from typing import ClassVar, NamedTuple, Protocol
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import fork
 from .._core.errors import OptionError
-from .._core.streams import fork
 from .._core.types import Clip, Float32Array, Part, UInt8Array
-from ..detection.saliency import things_in
+from ..detection.templates import things_in
 
 
 class Region(Protocol):

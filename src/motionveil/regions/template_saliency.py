@@ -15,11 +15,21 @@ from .. import ops
 from .._core.errors import OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, Float32Array, Part, Person, Point, UInt8Array
-from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
-from ..detection.focus import mask_of, pooled
+from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware, mask_of, pooled
 from ..detection.frames import Between, Frame, Positions, groups_of, per_clip, positions, propagated, small_grey
-from ..detection.saliency import PARTS, Cells, Combine, clamped_cosines, combine, matched, refine, to_frame
-from ..detection.templates import GROUPS, Template, check_fingerprints
+from ..detection.templates import (
+    GROUPS,
+    PARTS,
+    Cells,
+    Combine,
+    Template,
+    check_fingerprints,
+    clamped_cosines,
+    combine,
+    matched,
+    refine,
+    to_frame,
+)
 from ..flow import DISFlow, FlowEstimator
 from ..people.body import box_of
 from .following import COVERED, Detections, Doubt, Following, Labels, PendingFrame
@@ -60,7 +70,7 @@ class Coverage:
     """Settings that turn saliency into an opacity mask, in space and over time.
 
     Attributes:
-        combine: How the maps of several templates are combined, see `saliency.combine`.
+        combine: How the maps of several templates are combined, see `templates.combine`.
         thresholds: Saliency at which opacity starts to rise above 0, and at which it reaches 1.
         sure: Hysteresis: a connected component counts only if its saliency reaches this value somewhere; 0 disables it.
         head_gain: Factor on the saliency of heads, so that they are covered with less evidence than bodies.
@@ -78,7 +88,7 @@ class Coverage:
         surprise: Insert a keyframe where this fraction of a frame is new (see `frames.new_pixels`); None disables it.
         recheck: Insert a keyframe where flow from the last one is invalid in more than this fraction of the frame (see
             `frames.InvalidFlow`); None disables it.
-        match_first: See `saliency.matched`.
+        match_first: See `templates.matched`.
         boards: Whether nearly rectangular pieces are extended to rectangles, to cover the whole board of a sign.
 
     Raises:

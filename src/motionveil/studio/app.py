@@ -31,7 +31,7 @@ from ..detection.templates import ATTRIBUTES, GROUPS, SIGNS, default_library
 from ..noise import PALETTES
 from ..obfuscation.presets import PRESETS
 from ..obfuscation.settings_warnings import weaknesses
-from ..pipeline.progress import Progress
+from ..pipeline.runner import Progress
 from ..pipeline.settings_file import Settings, area_from, area_record
 from ..pipeline.shape_following import follow_on, follow_shape
 from ..pipeline.worker_process import WorkerProcess

@@ -19,7 +19,7 @@ from ..detection.people import overlap
 from ..people import KnownPeople, box_of
 from ..people.body import head_of, torso_of
 from ..pipeline.people_list import Appearance, list_people
-from ..pipeline.progress import OnProgress
+from ..pipeline.runner import OnProgress
 from ..regions import Where
 from .workspace import Film
 

@@ -15,10 +15,8 @@ from .. import drawing, ops
 from .._core.errors import InputError, OptionError
 from .._core.types import Clip, Float32Array, Point, UInt8Array
 from ..detection.features import Detailed, FeatureExtractor
-from ..detection.saliency import saliency_maps
-from ..detection.templates import built_in_library, make_template
-from ..obfuscation.factory import assemble
-from ..obfuscation.networks import Networks
+from ..detection.templates import built_in_library, make_template, saliency_maps
+from ..obfuscation.factory import Networks, assemble
 from ..obfuscation.obfuscators import Explained
 from ..obfuscation.remembering import RememberingNetworks
 from ..ops import Mask

@@ -14,8 +14,7 @@ from .._core.atomic_files import remove
 from .._core.errors import MotionveilError, OptionError
 from .._core.sections import SECTION
 from ..pipeline.obfuscation import obfuscate_video
-from ..pipeline.progress import OnProgress, Progress
-from ..pipeline.runner import Section, Window
+from ..pipeline.runner import OnProgress, Progress, Section, Window
 from ..pipeline.settings_file import Settings
 from ..pipeline.worker_process import WorkerDiedError, WorkerProcess
 from ..regions import Doubt, MovingShape

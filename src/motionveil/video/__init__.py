@@ -1,7 +1,6 @@
 """Reading and writing video. The only package that uses FFmpeg."""
 
 from .colour import cover
-from .encoder import EncodedPart
 from .encoding import (
     CODECS,
     COLOUR_IMAGE_SUFFIXES,
@@ -14,6 +13,7 @@ from .encoding import (
     encoding_of_parts,
 )
 from .files import (
+    SourceFile,
     can_reread,
     file_of,
     images_in,
@@ -29,4 +29,4 @@ from .files import (
 from .metadata import Contents, StreamContents, Tag, read_contents
 from .reading import Video, open_source, open_video, probe, read_picture
 from .source import Source
-from .writer import Target, VideoWriter, check_target
+from .writer import EncodedPart, Target, VideoWriter, check_target

@@ -17,7 +17,7 @@ from av.video.reformatter import Interpolation, VideoReformatter
 from .. import ops
 from .._core.types import Colours, Float32Array, UInt8Array, UInt16Array
 from ..ops.planar import Planes, rgb_of
-from .container import side_data
+from .files import side_data
 
 Levels = TypeVar("Levels", UInt8Array, UInt16Array)
 

@@ -13,11 +13,11 @@ import av
 import numpy as np
 from av.video.stream import VideoStream
 
-from .._core.cores import ordinary_scheduling
+from .._core.concurrency import ordinary_scheduling
 from .._core.errors import InputError, OptionError
 from .._core.types import UInt8Array
 from .colour import BT601, BT709, FULL, SMPTE170M, RgbConverter, YuvConverter
-from .container import file_location, open_container
+from .files import file_location, open_container
 
 _MAX_TILES = 4096
 _MAX_PIXELS = 1 << 28

@@ -17,8 +17,7 @@ from PIL import Image, ImageCms, ImageFile, ImageOps
 from .._core.errors import InputError, TruncatedError, TruncationWarning
 from .._core.types import UInt8Array, VideoInfo
 from .colour import over_black
-from .container import read_file
-from .files import is_heif
+from .files import is_heif, read_file
 from .heif import read_heif
 from .source import ReadOptions, Source
 

@@ -18,8 +18,8 @@ from PIL import Image
 from PIL.ExifTags import IFD, TAGS
 from PIL.TiffImagePlugin import ImageFileDirectory_v2
 
-from .container import file_location, open_container, read_file, side_data
 from .encoding import HEIF_SUFFIXES, IMAGE_SUFFIXES
+from .files import file_location, open_container, read_file, side_data
 from .heif import boxes
 from .images import open_image
 

@@ -11,11 +11,23 @@ import av
 
 from .._core.errors import InputError, OptionError
 from .._core.types import UInt8Array, VideoInfo
-from .container import Location, file_location, first_bytes, pipe_location
-from .files import has_moving_image, images_in, images_matching, is_heif, is_image, is_pattern, is_pipe, meaning_of
+from .decoder import StreamSource
+from .files import (
+    Location,
+    file_location,
+    first_bytes,
+    has_moving_image,
+    images_in,
+    images_matching,
+    is_heif,
+    is_image,
+    is_pattern,
+    is_pipe,
+    meaning_of,
+    pipe_location,
+)
 from .images import AnimationSource, ImageSource
 from .source import ReadOptions, Source
-from .stream import StreamSource
 
 _LIVE_SCHEMES = frozenset({"rtsp", "rtsps", "rtmp", "rtmps", "udp", "rtp", "srt", "tcp"})
 _TIMEOUT = 10.0  # seconds to wait for a device or a network

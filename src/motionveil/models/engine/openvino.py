@@ -21,7 +21,7 @@ import numpy as np
 
 from ... import ops
 from ..._core.atomic_files import remove, temporary_path
-from ..._core.cores import thread_limit
+from ..._core.concurrency import thread_limit
 from ..._core.errors import OptionError, WeightsError
 from ..._core.types import Float32Array
 from . import Examples, FileSource, ModuleSource, cache_folder, require_torch

@@ -1,15 +1,73 @@
-"""Streams of clips: shared between several consumers, and passed between threads."""
+"""Concurrency: how many cores to use, stages that run in threads, and interrupts."""
 
+import os
 import queue
+import signal
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from types import FrameType
 from typing import Any, Self, TypeVar
+
+THREADS = "MOTIONVEIL_THREADS"  # environment variable that limits the number of threads of each process
+_TASKS = "/proc/self/task"  # not a `Path`: the command line imports this module before it handles signals
 
 Item = TypeVar("Item")
 
 _POLL = 0.1  # seconds between checks of the stop flag
 _JOIN_TIMEOUT = 2.0  # seconds to wait for all threads at the end
+
+_DEBOUNCE = 5.0  # seconds to ignore repeated interrupts, so that clean-up can finish
+
+
+def thread_limit() -> int | None:
+    """The limit set by MOTIONVEIL_THREADS; None if it is unset or not a number."""
+    limit = os.environ.get(THREADS, "")
+    return max(1, int(limit)) if limit.isdecimal() else None
+
+
+def cores() -> int:
+    """The number of cores that this process may use, at least 1 and at most `thread_limit`."""
+    allowed = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return min(allowed, thread_limit() or allowed)
+
+
+def share_of_cores(processes: int) -> int:
+    """Cores per process when several run concurrently; at least 1."""
+    return max(1, cores() // processes)
+
+
+@contextmanager
+def ordinary_scheduling() -> Iterator[None]:
+    """Undo real-time scheduling that starts within the block.
+
+    Where permitted (as root in a container), SVT-AV1 gives real-time priority to the opening thread, its own threads
+    and thereby all threads started later, which starves the rest of the machine. On Linux, threads of this process that
+    acquired it within the block return to the policy of the opening thread.
+    """
+    if not os.access(_TASKS, os.R_OK) or not hasattr(os, "sched_setscheduler"):
+        yield
+        return
+    before = _real_time()
+    policy, parameter = os.sched_getscheduler(0), os.sched_getparam(0)
+    try:
+        yield
+    finally:
+        for thread in _real_time() - before:
+            with suppress(OSError):  # the thread has ended
+                os.sched_setscheduler(thread, policy, parameter)
+
+
+def _real_time() -> set[int]:
+    """Thread ids of this process with real-time priority."""
+    found = set()
+    for task in list(os.scandir(_TASKS)):
+        with suppress(OSError):
+            if os.sched_getscheduler(int(task.name)) in (os.SCHED_FIFO, os.SCHED_RR):
+                found.add(int(task.name))
+    return found
 
 
 def fork(items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
@@ -126,3 +184,58 @@ class _End:
     """Marks the end of a queue, with the error that ended the stream, if any."""
 
     error: BaseException | None = None
+
+
+class Interrupts:
+    """A signal handler that raises KeyboardInterrupt, but not within a `deferred` block."""
+
+    def __init__(self) -> None:
+        self.received = False  # whether an interrupt has arrived
+        self._last = float("-inf")
+        self._depth = 0
+        self._pending = False
+
+    def __call__(self, number: int, frame: FrameType | None) -> None:
+        if self._depth:
+            self._pending = True
+            return
+        if time.monotonic() < self._last + _DEBOUNCE:
+            return
+        self.received, self._last = True, time.monotonic()
+        raise KeyboardInterrupt
+
+    @contextmanager
+    def deferred(self) -> Iterator[None]:
+        """Defer interrupts to the end of the block. If the block raises another error, that one is raised instead."""
+        self._depth += 1
+        try:
+            yield
+        finally:
+            self._depth -= 1
+        if self._pending and not self._depth:
+            self._pending = False
+            self(signal.SIGINT, None)
+
+    def reset(self) -> None:
+        self.received, self._last, self._pending = False, float("-inf"), False
+
+
+interrupts = Interrupts()  # has no effect until installed as a signal handler
+
+
+@contextmanager
+def restored_signal_handlers() -> Iterator[dict[int, Any]]:
+    """Restore the handlers of SIGINT, SIGTERM and SIGHUP after the block. Yields them: signal → handler.
+
+    Empty outside the main thread, where handlers cannot be changed.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    names = ("SIGINT", "SIGTERM", "SIGHUP") if is_main else ()  # Windows has no SIGHUP
+    numbers = [getattr(signal, name) for name in names if hasattr(signal, name)]
+    before = {number: signal.getsignal(number) for number in numbers}
+    try:
+        yield before
+    finally:
+        for number, handler in before.items():
+            if handler is not None:
+                signal.signal(number, handler)
