@@ -126,7 +126,7 @@ def load(path: Path, start: float, count: int) -> tuple[list[Clip], motionveil.V
     with motionveil.open_source(path, start=start, size=size) as source:
         info = source.info
         for clip in source:
-            frames += list(clip.frames)
+            frames += list(ops.to_host(clip.frames))
             if len(frames) >= count:
                 break
     frames = frames[:count]
@@ -142,7 +142,7 @@ def prepared(name: str, path: Path, start: float, count: int, method: Selective,
     clips, info = load(path, start, count)
     explained = list(method.explain(clips))
     moving = [replace(item.original, opacity=None) for item in explained]
-    opacity = [frame for item in explained for frame in item.opacity]
+    opacity = [frame for item in explained for frame in ops.to_host(item.opacity)]
     frames = np.concatenate([clip.frames for clip in clips])
     faces = [detector(frame) for frame in frames]
     return Subject(name, moving, opacity, info, faces, detector)
@@ -203,7 +203,7 @@ def made(make: Maker, subjects: Sequence[Subject]) -> tuple[dict[str, list[Excer
     with tempfile.TemporaryDirectory() as folder:
         for subject in subjects:
             explained = list(make(subject, SEED).explain(subject.clips))
-            touched = [opacity for item in explained for opacity in item.opacity]
+            touched = [opacity for item in explained for opacity in ops.to_host(item.opacity)]
             path = Path(folder) / f"{subject.name}.mp4"
             outputs[subject.name] = released(path, subject.info, (item.obfuscated for item in explained))
             excerpts[subject.name] = excerpts_of(subject, outputs[subject.name], touched)

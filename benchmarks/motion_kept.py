@@ -70,11 +70,15 @@ def noise(
         mixed = sum((p - drawn.mean) / np.sqrt(len(pictures)) for p in pictures) + drawn.mean
         drawn.image = np.clip(mixed + 0.5, 0, 255).astype(np.uint8)
     if hidden is None:
-        return [field.advance(flow) for flow in flows]
+        return [ops.to_host(field.advance(flow)) for flow in flows]
     if settings.get("transport", "particles") == "particles":
-        flows = [None if flow is None else hidden_motion(flow, seen) for flow, seen in zip(flows, hidden, strict=True)]
+        flows = [
+            None if flow is None else ops.to_host(hidden_motion(flow, seen))
+            for flow, seen in zip(flows, hidden, strict=True)
+        ]
     return [
-        field.advance(flow, seen, relief(seen) if shading else None) for flow, seen in zip(flows, hidden, strict=True)
+        ops.to_host(field.advance(flow, seen, relief(seen) if shading else None))
+        for flow, seen in zip(flows, hidden, strict=True)
     ]
 
 
@@ -146,7 +150,7 @@ def beginning(path: Path, count: int) -> Clip:
     frames: list[UInt8Array] = []
     with motionveil.open_source(path) as source:
         for clip in source:
-            frames += list(clip.frames)
+            frames += list(ops.to_host(clip.frames))
             if len(frames) >= count:
                 break
     return Clip(np.stack(frames[:count]), 0, tuple(Fraction(i, 25) for i in range(len(frames[:count]))))
@@ -156,9 +160,9 @@ def read(path: Path, count: int, pairs: int) -> Excerpt:
     clip = beginning(path, count)
     method = motionveil.build_obfuscator(hide=["person"])
     (moving,) = with_motion([clip], method.flow)
-    flows = list(moving.flow_to_previous or ())
-    person = list(next(iter(method.region.stream([moving]))))
-    return Excerpt(clip.frames, flows, _choose(clip.frames, flows, pairs), person)
+    flows = [None if flow is None else ops.to_host(flow) for flow in moving.flow_to_previous or ()]
+    frames, person = ops.to_host(clip.frames), list(ops.to_host(next(method.region.stream([moving]))))
+    return Excerpt(frames, flows, _choose(frames, flows, pairs), person)
 
 
 def _choose(frames: UInt8Array, flows: Flows, pairs: int) -> list[int]:
@@ -189,7 +193,7 @@ def released(frames: list[UInt8Array]) -> list[UInt8Array]:
                 part = np.stack(frames[start : start + 8])
                 writer.write(Clip(part, start, tuple(Fraction(start + i, 25) for i in range(len(part)))))
         with motionveil.open_source(path) as source:
-            return [frame for clip in source for frame in clip.frames]
+            return [frame for clip in source for frame in ops.to_host(clip.frames)]
 
 
 def motion(estimator: FlowEstimator, frames: UInt8Array | list[UInt8Array], judged: list[int]) -> list[Float32Array]:

@@ -40,7 +40,9 @@ def signals(frames: UInt8Array | list[UInt8Array], boxes: list[Box | None]) -> F
         box = boxes[t]
         if box is None:
             continue
-        flow = ops.resize_flow(estimator(frames[t], frames[t - 1]), (frames[t].shape[0], frames[t].shape[1]))
+        flow = ops.resize_flow(
+            ops.to_host(estimator(frames[t], frames[t - 1])), (frames[t].shape[0], frames[t].shape[1])
+        )
         height = box[3]
 
         def part(top: float, bottom: float, flow: Float32Array = flow, box: Box = box) -> Float32Array:
@@ -74,15 +76,15 @@ def main() -> None:
         clip = beginning(options.data / name, options.frames)
         boxes = [
             next(((x, y, right - x, bottom - y) for x, y, right, bottom, _ in faces(frame).tolist()), None)
-            for frame in clip.frames
+            for frame in ops.to_host(clip.frames)
         ]
         method = build_obfuscator(hide=["head"])
         (known,) = (each.original for each in method.explain([clip]))
-        true = signals(clip.frames, boxes)
+        true = signals(ops.to_host(clip.frames), boxes)
         for label, filler in METHODS.items():
             fixed = next(filler.stream([known]))
             assert known.opacity is not None
-            shown = [ops.blend(*each) for each in zip(clip.frames, fixed, known.opacity, strict=True)]
+            shown = [ops.to_host(ops.blend(*each)) for each in zip(clip.frames, fixed, known.opacity, strict=True)]
             seen = signals(released(shown), boxes)
             late = min(25, len(true) // 2)
             figures = (

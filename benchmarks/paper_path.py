@@ -36,7 +36,7 @@ from tests.golden.random_vit import SMALL, random_vit
 
 import motionveil
 from motionveil import ops
-from motionveil._core.types import Float32Array, UInt8Array
+from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array
 from motionveil.detection.features import PartsEncoder, ViTEncoder
 from motionveil.detection.template_transfer import find_templates
 from motionveil.detection.templates import Template, built_in_library, make_template
@@ -173,7 +173,7 @@ def ours(
     class Timed:
         fingerprint, channels = extractor.fingerprint, extractor.channels
 
-        def __call__(self, frames: UInt8Array) -> motionveil.DescriptorGrid:
+        def __call__(self, frames: DeviceFrames) -> motionveil.DescriptorGrid:
             calls.append(len(frames))
             with clock("features"):
                 return extractor(frames)
@@ -214,7 +214,7 @@ def operations(blocks: float, tokens: int = 4016, channels: int = 384) -> float:
 def load(video: Path, count: int) -> UInt8Array:
     """Consecutive frames from the middle of a clip, at 640x480."""
     with motionveil.open_source(video, size=SIZE) as source:
-        frames = [frame for clip in source for frame in clip.frames]
+        frames = [frame for clip in source for frame in ops.to_host(clip.frames)]
     start = max(0, (len(frames) - count) // 2)
     return np.stack(frames[start : start + count])
 

@@ -45,11 +45,11 @@ def load(video: Path | None, size: tuple[int, int] = SIZE) -> UInt8Array:
     if video is None:
         from skimage import data
 
-        return moving_camera(np.asarray(data.astronaut(), np.uint8)).frames
+        return ops.to_host(moving_camera(np.asarray(data.astronaut(), np.uint8)).frames)
     with motionveil.open_source(video, size=size) as source:
         frames: list[UInt8Array] = []
         for clip in source:
-            frames += list(clip.frames)
+            frames += list(ops.to_host(clip.frames))
             if len(frames) >= 240:
                 break
     return np.stack(frames[:240])

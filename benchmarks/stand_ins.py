@@ -30,7 +30,7 @@ from sklearn.preprocessing import StandardScaler
 
 from benchmarks.frozen_judges import FrameFeatures, PersonDetector, PoseEstimator, found_again
 from motionveil import ops
-from motionveil._core.types import Float32Array, UInt8Array
+from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array
 from motionveil.obfuscation.factory import build_obfuscator, make_filler
 from motionveil.video import open_source
 from motionveil_bench.datasets import DATASETS
@@ -50,7 +50,7 @@ def shown(path: Path, fillers: Sequence[str]) -> Iterator[list[UInt8Array]]:
     chosen = set(np.linspace(0, count - 1, FRAMES + 2).round().astype(int)[1:-1].tolist())
     for filler in (None, *fillers):
         if filler is None:
-            fillings: Iterable[UInt8Array] = [clip.frames for clip in covered]
+            fillings: Iterable[DeviceFrames] = [clip.frames for clip in covered]
         elif filler == NOBODY:
             nothing = np.zeros((1, 1), np.uint8)
             empty = [replace(clip, what=(nothing,) * len(clip), people=None) for clip in covered]

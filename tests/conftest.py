@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 import torch
 
-from motionveil._core.types import Clip, Float32Array, Point, UInt8Array
+from motionveil._core.types import Clip, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
 from motionveil.detection.features import MULTIPLE, DescriptorGrid, PartsEncoder
 from motionveil.detection.templates import Template
 from motionveil.flow import FlowEstimator
@@ -151,7 +151,7 @@ class BrightnessExtractor:
     def __init__(self) -> None:
         self.calls = 0
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         self.calls += len(frames)
         t, h, w, _ = frames.shape
         cells = frames[:, : h // 8 * 8, : w // 8 * 8].reshape(t, h // 8, 8, w // 8, 8, 3).mean((2, 4, 5)) / 255
@@ -169,7 +169,7 @@ class ConstantFlow(FlowEstimator):
     def __init__(self, x: float, y: float) -> None:
         self.motion = (x, y)
 
-    def prepare(self, frame: UInt8Array) -> tuple[int, int]:
+    def prepare(self, frame: DeviceImage) -> tuple[int, int]:
         return frame.shape[0], frame.shape[1]
 
     def between(self, source: tuple[int, int], target: tuple[int, int]) -> Float32Array:

@@ -24,7 +24,7 @@ from ._core.errors import (
 # Avoid the slow `typing` import: Ctrl-C during it would print a traceback.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from ._core.types import Clip, Person, Point, VideoInfo
+    from ._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Person, Point, VideoInfo
     from .audit import Attackers, Audit, audit_video
     from .detection.features import FEATURE_EXTRACTORS, DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
     from .detection.template_transfer import Found, find_templates
@@ -125,7 +125,7 @@ _LAZY = {
         "saliency_maps",
     ),
     "detection.template_transfer": ("Found", "find_templates"),
-    "_core.types": ("Clip", "Person", "Point", "VideoInfo"),
+    "_core.types": ("Clip", "DeviceFloats", "DeviceFrames", "DeviceImage", "Person", "Point", "VideoInfo"),
     "video": ("Encoding", "Source", "Video", "VideoWriter", "open_source", "open_video", "probe", "read_picture"),
     "models.engine": ("read_checkpoint",),
     "models.weights": ("WEIGHTS", "Weights", "fetch_weights", "find_weights"),
@@ -134,19 +134,20 @@ _HOME = {name: module for module, names in _LAZY.items() for name in names}
 
 __all__ = [
     "FEATURE_EXTRACTORS", "FILLERS", "FLOW_ESTIMATORS", "PRESETS", "REGIONS", "STATISTICS", "WEIGHTS", "Appearance",
-    "Attackers", "Audit", "Clip", "Coverage", "DISFlow", "DependencyError", "DescriptorGrid", "Difference", "Encoding",
-    "Everybody", "Explained", "Export", "FalseDetection", "FeatureExtractor", "FigureAndGround", "FigureOnGround",
-    "Filler", "FlowEstimator", "Found", "GaussianBlur", "IidNoise", "Inpainting", "InputError", "Intersection",
-    "Inverse", "KeptPeople", "KnownPeople", "MaskVideo", "MeanFill", "MotionNoise", "MotionveilError", "Networks",
-    "NoiseField", "NoiseStatistics", "Obfuscator", "OptionError", "OutputError", "PartsEncoder", "People", "Person",
-    "Pick", "Pixelation", "Point", "Polygon", "Preset", "Progress", "RAFTFlow", "Rectangle", "Region",
-    "RememberingNetworks", "Resampling", "Result", "Selective", "SolidColour", "Source", "SourceWarning", "StandIn",
-    "StaticNoise", "Strength", "Template", "TemplateError", "TemplateLibrary", "TemplateSaliency", "TruncatedError",
-    "TruncationWarning", "Union", "ViTEncoder", "Video", "VideoInfo", "VideoWriter", "Weights", "WeightsError", "Where",
-    "WholeFrame", "Window", "audit_video", "build_obfuscator", "built_in_library", "default_library", "fetch_weights",
-    "find_templates", "find_weights", "first_frames", "list_people", "make_filler", "make_object_template",
-    "make_template", "obfuscate_frames", "obfuscate_image", "obfuscate_video", "open_source", "open_video", "probe",
-    "read_checkpoint", "read_picture", "saliency_maps", "with_motion", "write_export", "write_saliency",
+    "Attackers", "Audit", "Clip", "Coverage", "DISFlow", "DependencyError", "DescriptorGrid", "DeviceFloats",
+    "DeviceFrames", "DeviceImage", "Difference", "Encoding", "Everybody", "Explained", "Export", "FalseDetection",
+    "FeatureExtractor", "FigureAndGround", "FigureOnGround", "Filler", "FlowEstimator", "Found", "GaussianBlur",
+    "IidNoise", "Inpainting", "InputError", "Intersection", "Inverse", "KeptPeople", "KnownPeople", "MaskVideo",
+    "MeanFill", "MotionNoise", "MotionveilError", "Networks", "NoiseField", "NoiseStatistics", "Obfuscator",
+    "OptionError", "OutputError", "PartsEncoder", "People", "Person", "Pick", "Pixelation", "Point", "Polygon",
+    "Preset", "Progress", "RAFTFlow", "Rectangle", "Region", "RememberingNetworks", "Resampling", "Result", "Selective",
+    "SolidColour", "Source", "SourceWarning", "StandIn", "StaticNoise", "Strength", "Template", "TemplateError",
+    "TemplateLibrary", "TemplateSaliency", "TruncatedError", "TruncationWarning", "Union", "ViTEncoder", "Video",
+    "VideoInfo", "VideoWriter", "Weights", "WeightsError", "Where", "WholeFrame", "Window", "audit_video",
+    "build_obfuscator", "built_in_library", "default_library", "fetch_weights", "find_templates", "find_weights",
+    "first_frames", "list_people", "make_filler", "make_object_template", "make_template", "obfuscate_frames",
+    "obfuscate_image", "obfuscate_video", "open_source", "open_video", "probe", "read_checkpoint", "read_picture",
+    "saliency_maps", "with_motion", "write_export", "write_saliency",
 ]  # fmt: skip
 
 

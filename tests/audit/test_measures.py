@@ -16,7 +16,7 @@ from PIL import Image, ImageDraw, ImageFont
 
 import motionveil
 from motionveil import ops
-from motionveil._core.types import Float32Array, UInt8Array, VideoInfo
+from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array, VideoInfo
 from motionveil.audit.detectors import EVERYBODY, Detector, YuNet
 from motionveil.audit.footage import ExcerptChooser, Pair, PairReader, altered_area
 from motionveil.audit.measures import Coverage, PartFinder, Reading, Redetection, measure, middle_of, strides
@@ -84,8 +84,8 @@ def test_files_are_not_closed_under_a_thread_that_reads_them(tmp_path: Path) -> 
     hanging, goes_on, closed = threading.Event(), threading.Event(), list[str]()
 
     class Hanging(BrightnessExtractor):
-        def __call__(self, frames: UInt8Array) -> DescriptorGrid:
-            if frames.mean() > 100:
+        def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+            if ops.to_host(frames).mean() > 100:
                 hanging.set()
                 goes_on.wait(60)
             return super().__call__(frames)

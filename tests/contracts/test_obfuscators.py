@@ -11,7 +11,8 @@ from typing import get_args
 import numpy as np
 import pytest
 
-from motionveil._core.types import Clip, Float32Array, UInt8Array
+from motionveil import ops
+from motionveil._core.types import Clip, DeviceImage, Float32Array, UInt8Array
 from motionveil.drawing import write_image
 from motionveil.fillers import FILLERS, Filler, MotionNoise
 from motionveil.flow import DISFlow, with_motion
@@ -61,8 +62,8 @@ class BrightBox:
 
     labels = ("disc",)
 
-    def __call__(self, frame: UInt8Array, /, least: float) -> Float32Array:
-        rows, columns = box_of(frame.mean(-1) > 150)
+    def __call__(self, frame: DeviceImage, /, least: float) -> Float32Array:
+        rows, columns = box_of(ops.to_host(frame).mean(-1) > 150)
         return np.array([[columns.start, rows.start, columns.stop, rows.stop, max(0.9, least)]], np.float32)
 
 
@@ -193,14 +194,14 @@ def test_frames_and_times_do_not_depend_on_how_clips_are_cut(
         clips = clips_of(video, lengths)
         out = run(method, clips)
         assert [(c.start, c.pts, c.frames.shape) for c in out] == [(c.start, c.pts, c.frames.shape) for c in clips]
-        assert np.array_equal(joined(out), whole.obfuscated.frames)
+        assert np.array_equal(joined(out), ops.to_host(whole.obfuscated.frames))
 
 
 def test_where_opacity_is_0_pixels_are_bit_exact_and_where_it_is_1_they_are_the_filling(
     region: Region, filler: Callable[[int | None], Filler], whole: Explained, video: UInt8Array
 ) -> None:
     (filling,) = filler(5).stream([whole.original])
-    assert np.array_equal(filling, whole.filling)
+    assert np.array_equal(ops.to_host(filling), ops.to_host(whole.filling))
     untouched, covered = whole.opacity == 0, whole.opacity == 1
     assert covered.any() or not promises_full_cover(region)
     assert np.array_equal(whole.obfuscated.frames[untouched], video[untouched])

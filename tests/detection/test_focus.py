@@ -8,7 +8,7 @@ import pytest
 from skimage import data
 
 from motionveil import ops
-from motionveil._core.types import Float32Array, UInt8Array
+from motionveil._core.types import DeviceFrames, Float32Array
 from motionveil.detection.features import DescriptorGrid, PartsEncoder, index_of, pooled, tiles, windows
 from motionveil.detection.templates import built_in_library, clamped_cosines
 from motionveil.regions import Coverage, TemplateSaliency
@@ -42,7 +42,7 @@ def test_the_encoder_finds_the_same_head_in_a_window() -> None:
     frames[0, :, 512:] = ops.resize_image(np.asarray(data.astronaut(), np.uint8), (256, 256))
     encoder, head = PartsEncoder(short_side=256), built_in_library().select("head")
     part = encoder.within(frames, np.array([[False, False, True]]))
-    whole, found = (clamped_cosines(grid, head).max(1) > 0.5 for grid in (encoder(frames), part))
+    whole, found = (ops.to_host(clamped_cosines(grid, head)).max(1) > 0.5 for grid in (encoder(frames), part))
     assert (whole & found).sum() > 0.85 * (whole | found).sum()
     assert not part.descriptors[:, :, :96].any()
 
@@ -50,9 +50,13 @@ def test_the_encoder_finds_the_same_head_in_a_window() -> None:
 class FocusingExtractor(BrightnessExtractor):
     """Sees nothing outside the focus."""
 
-    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+    def within(self, frames: DeviceFrames, focus: ops.Mask) -> DescriptorGrid:
         grid = self(frames)
-        return replace(grid, descriptors=grid.descriptors * pooled(focus, grid.descriptors.shape[1:3])[..., None])
+        return replace(
+            grid,
+            descriptors=grid.descriptors
+            * pooled(focus, (grid.descriptors.shape[1], grid.descriptors.shape[2]))[..., None],
+        )
 
 
 def first_covered(boxes: Sequence[Sequence[float]] | None, surprise: float | None = None, name: str = "torso") -> int:

@@ -180,15 +180,15 @@ def test_everything_is_replaced_and_the_figure_is_handed_on() -> None:
         truth = masks[explained.original.start :][: len(figure)]
         # Cells of the stand-in are 8 pixels wide.
         assert (figure != (truth > 0)).mean() < 0.1
-        assert np.array_equal(explained.obfuscated.frames, explained.filling)
+        assert np.array_equal(ops.to_host(explained.obfuscated.frames), ops.to_host(explained.filling))
         assert explained.obfuscated.what is None
 
 
 def test_whoever_is_missed_is_ground() -> None:
     frames, _ = film()
-    nobody = [replace(clip, frames=clip.frames // 9) for clip in clips_of(frames)]
+    nobody = [replace(clip, frames=ops.to_host(clip.frames) // 9) for clip in clips_of(frames)]
     (made,) = Selective(FigureOnGround(bright()), FigureAndGround(seed=1), DISFlow()).stream(nobody)
-    assert made.frames.max() < 70
+    assert ops.to_host(made.frames).max() < 70
 
 
 @pytest.mark.parametrize("wrap", [lambda region: region, lambda region: Union(region, Rectangle(0, 0, 5, 5))])

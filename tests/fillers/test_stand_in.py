@@ -65,7 +65,7 @@ def test_nothing_hidden_is_in_them(film: list[Clip], planar: bool) -> None:
     others = []
     for clip in film:
         hidden = clip.opacity[..., None] > 0  # type: ignore[index]
-        frames = np.where(hidden, generator.integers(0, 256, clip.frames.shape, np.uint8), clip.frames)
+        frames = np.where(hidden, generator.integers(0, 256, clip.frames.shape, np.uint8), ops.to_host(clip.frames))
         others.append(replace(clip, frames=frames))
     shown = []
     for clips in (film, others):

@@ -10,7 +10,7 @@ import pytest
 
 from motionveil import ops
 from motionveil._core.errors import DependencyError, OptionError
-from motionveil._core.types import UInt8Array
+from motionveil._core.types import DeviceImage, UInt8Array
 from motionveil.flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator, RAFTFlow, with_motion
 from motionveil.flow.motion import PreparedFrame
 
@@ -90,7 +90,7 @@ def test_every_frame_is_prepared_once(rng: np.random.Generator) -> None:
     class Counting(DISFlow):
         prepared = 0
 
-        def prepare(self, frame: UInt8Array) -> PreparedFrame:
+        def prepare(self, frame: DeviceImage) -> PreparedFrame:
             self.prepared += 1
             return super().prepare(frame)
 

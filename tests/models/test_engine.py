@@ -56,7 +56,7 @@ def images(rng: np.random.Generator) -> Any:
 
 @pytest.fixture
 def exact(images: Any) -> Float32Array:
-    return load_network(Built("exact").source, engine="torch", precision="f32")(images)[0]
+    return ops.to_host(load_network(Built("exact").source, engine="torch", precision="f32")(images)[0])
 
 
 def cosines(first: Float32Array, second: Float32Array) -> Float32Array:
@@ -74,7 +74,7 @@ def test_saliency_of_openvino_equals_that_of_torch(
     found = network(images)[0]
     assert precision in network.engine
     assert found.shape == exact.shape == (3, 8, 11, 128)
-    assert cosines(exact, found).mean() <= tolerance
+    assert cosines(exact, ops.to_host(found)).mean() <= tolerance
     if precision == "int8":
         assert np.abs(found - exact).max() > 1e-4  # it really is rounded
 
@@ -138,7 +138,7 @@ def test_compiled_networks_are_kept(rng: np.random.Generator, monkeypatch: pytes
     frame = rng.integers(0, 256, (1, 64, 96, 3), np.uint8)
 
     def run() -> Float32Array:
-        return load_network(FileSource.read(ENCODER_PATH), engine="openvino")(frame)[0]
+        return ops.to_host(load_network(FileSource.read(ENCODER_PATH), engine="openvino")(frame)[0])
 
     expected = run()
     (kept,) = tmp_path.iterdir()

@@ -18,7 +18,7 @@ import pytest
 
 import motionveil
 from motionveil import ops
-from motionveil._core.types import Clip, Float32Array, Point, UInt8Array
+from motionveil._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Point, UInt8Array
 from motionveil.detection.features import DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
 from motionveil.fillers import FigureAndGround, MotionNoise
 from motionveil.flow import DISFlow, FlowEstimator, RAFTFlow, with_motion
@@ -62,7 +62,7 @@ class Brightness:
     fingerprint = "brightness"
     channels = 2
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         _, height, width, _ = frames.shape
         grey = [ops.smooth(ops.as_float32(ops.grey(frame)), 3.0) * np.float32(1 / 255) for frame in frames]
         bright = ops.stack([ops.resize_map(values, (height // 8, width // 8)) for values in grey])
@@ -74,10 +74,10 @@ class Brightness:
 class Swirl(FlowEstimator):
     """A stand-in flow on any device, on half the frame's grid, whatever the frames: all turns and grows slowly."""
 
-    def prepare(self, frame: UInt8Array) -> UInt8Array:
+    def prepare(self, frame: DeviceImage) -> DeviceImage:
         return frame
 
-    def between(self, source: UInt8Array, target: UInt8Array) -> Float32Array:
+    def between(self, source: DeviceImage, target: DeviceImage) -> DeviceFloats:
         height, width = source.shape[0] // 2, source.shape[1] // 2
         y, x = np.mgrid[0:height, 0:width].astype(np.float32)
         x, y = (x - width / 2) / 30, (y - height / 2) / 30

@@ -93,7 +93,7 @@ def test_blend_touches_nothing_else_and_hides_all(frame: Any, rng: np.random.Gen
         (hidden, of_chroma, of_chroma), blended.planes, ops.blend(other, filling, opacity).planes, strict=True
     ):
         np.testing.assert_array_equal(one[inside], two[inside])
-    far = ~(opacity > 0).reshape(48, 2, 65, 2).any((1, 3))
+    far = opacity.reshape(48, 2, 65, 2).max((1, 3)) == 0
     far[:, 1:] &= far[:, :-1].copy()
     for before, after in zip(frame.planes[1:], blended.planes[1:], strict=True):
         np.testing.assert_array_equal(before[far], after[far])

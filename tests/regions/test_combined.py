@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.errors import OptionError
-from motionveil._core.types import Clip, Float32Array, Part
+from motionveil._core.types import Clip, DeviceFloats, Float32Array, Part
 from motionveil.flow import with_motion
 from motionveil.regions import (
     Coverage,
@@ -133,7 +133,7 @@ class Knows:
     def __init__(self, value: float) -> None:
         self.value = value
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         return (each.opacity for each in self.see(clips))
 
     def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:

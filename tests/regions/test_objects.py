@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from fractions import Fraction
+from typing import Any
 
 import numpy as np
 import pytest
 
-from motionveil._core.types import Clip, Float32Array, UInt8Array
+from motionveil._core.types import Clip, Float32Array
 from motionveil.flow import DISFlow, with_motion
 from motionveil.regions import Objects
 
@@ -34,7 +35,7 @@ class Film:
                 frame[place[1] : place[1] + SIDE, place[0] : place[0] + SIDE] = square
             frame[0, 0] = number  # so that the detector knows which frame it sees
 
-    def __call__(self, frame: UInt8Array, /, least: float) -> Float32Array:
+    def __call__(self, frame: Any, /, least: float) -> Float32Array:
         number = int(frame[0, 0, 0])
         self.asked.append(number)
         place, score = self.way[number], self.scores.get(number, 0.9)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
+from typing import Any
 
 import numpy as np
 import pytest
@@ -32,7 +33,7 @@ def moving_square(count: int, step: int = 4, missing: tuple[int, ...] = ()) -> U
 class ForgetfulExtractor(BrightnessExtractor):
     """Sees nothing in frames whose first pixel says so."""
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: Any) -> DescriptorGrid:
         return super().__call__(np.where(frames[:, :1, :1, :1] == 1, 0, frames).astype(np.uint8))
 
 
@@ -167,7 +168,7 @@ def test_doubts_are_told() -> None:
 class ShortSightedExtractor(BrightnessExtractor):
     """Sees something only when it looks closely, which it does once a second."""
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: Any) -> DescriptorGrid:
         return super().__call__(frames * 0)
 
     def in_detail(self, height: int, width: int) -> BrightnessExtractor:

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from motionveil import drawing, ops
-from motionveil._core.types import Float32Array, Point, UInt8Array
+from motionveil._core.types import DeviceImage, Float32Array, Point, UInt8Array
 from motionveil.detection.features import DescriptorGrid, PartsEncoder
 from motionveil.detection.templates import built_in_library
 from motionveil.obfuscation.presets import PRESETS
@@ -68,7 +68,7 @@ class Glances(BrightnessExtractor):
         super().__init__()
         self.left = list(shares)
 
-    def people_by_turn(self, frame: UInt8Array) -> Sequence[float]:
+    def people_by_turn(self, frame: DeviceImage) -> Sequence[float]:
         return self.left.pop(0)
 
 

@@ -193,5 +193,6 @@ def test_usual_frames_may_stay_as_they_are_stored(
     assert all(isinstance(frame, ops.Planar) == stays for frame in found)
     np.testing.assert_allclose(np.stack([ops.to_host(frame) for frame in found]).astype(int), expected, atol=2)
     if stays and size is None:
+        assert isinstance(found[2], ops.Planar)
         encoded = YuvConverter("yuv420p")(found[2])
         np.testing.assert_array_equal(encoded.to_ndarray(), frames[2].to_ndarray())

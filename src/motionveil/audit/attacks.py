@@ -59,7 +59,8 @@ class Evidence:
 def _motion(frames: UInt8Array) -> Motion:
     estimator = DISFlow()
     pairs = list(pairwise([estimator.prepare(frame) for frame in frames]))
-    return [estimator.between(a, b) for a, b in pairs], [estimator.between(b, a) for a, b in pairs]
+    forward = [ops.to_host(estimator.between(a, b)) for a, b in pairs]
+    return forward, [ops.to_host(estimator.between(b, a)) for a, b in pairs]
 
 
 def _aligned(frames: UInt8Array, motion: Motion, target: int, reach: int | None = None) -> UInt8Array:

@@ -138,7 +138,7 @@ class ONNXEmbedding(Embedding):
     def __call__(self, crop: Crop) -> Float32Array:
         picture = cv2.resize(crop.picture, self.size[::-1], interpolation=cv2.INTER_AREA)
         values = (picture.astype(np.float32) / 255 - self._mean) / self._std
-        return _unit(self._network(np.ascontiguousarray(values.transpose(2, 0, 1)[None]))[0].ravel())
+        return _unit(np.ravel(self._network(np.ascontiguousarray(values.transpose(2, 0, 1)[None]))[0]))
 
 
 def _unit(vector: Float32Array) -> Float32Array:

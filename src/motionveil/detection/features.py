@@ -14,7 +14,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError, WeightsError
-from .._core.types import Float32Array, Point, UInt8Array
+from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
 from ..models.engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from ..models.weights import find_weights, weights_sha256
 
@@ -44,7 +44,7 @@ class DescriptorGrid:
         offset: (x, y) centre of the first cell, with pixel centres at integers.
     """
 
-    descriptors: Float32Array = field(repr=False)
+    descriptors: DeviceFloats = field(repr=False)
     stride: Point
     offset: Point
 
@@ -56,7 +56,7 @@ class DescriptorGrid:
         return min(max(row, 0), rows - 1), min(max(column, 0), columns - 1)
 
 
-def _covering(frames: UInt8Array, descriptors: Float32Array) -> DescriptorGrid:
+def _covering(frames: DeviceFrames, descriptors: DeviceFloats) -> DescriptorGrid:
     """Return a grid of these descriptors whose cells cover the whole frame."""
     stride = Point(frames.shape[2] / descriptors.shape[2], frames.shape[1] / descriptors.shape[1])
     return DescriptorGrid(descriptors, stride, Point((stride.x - 1) / 2, (stride.y - 1) / 2))
@@ -73,7 +73,7 @@ class FeatureExtractor(Protocol):
     def channels(self) -> int:
         """Length D of a descriptor."""
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         """Compute descriptors of (T, H, W, 3) uint8 RGB frames."""
 
 
@@ -89,7 +89,7 @@ class Detailed(Protocol):
 class Focusing(Protocol):
     """An extractor that can skip parts of frames."""
 
-    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+    def within(self, frames: DeviceFrames, focus: ops.Mask) -> DescriptorGrid:
         """Compute descriptors at least inside a mask (h, w) that spans the frames. The others may be zero."""
 
 
@@ -97,7 +97,7 @@ class Focusing(Protocol):
 class OrientationAware(Protocol):
     """An extractor that can also estimate the orientation of a frame."""
 
-    def people_by_turn(self, frame: UInt8Array) -> Sequence[float]:
+    def people_by_turn(self, frame: DeviceImage) -> Sequence[float]:
         """The fractions of a frame (H, W, 3) with confident detections, after 0 to 3 clockwise quarter turns."""
 
 
@@ -106,7 +106,9 @@ def fitting_size(height: float, width: float, multiple: int) -> tuple[int, int]:
     return max(multiple, round(height / multiple) * multiple), max(multiple, round(width / multiple) * multiple)
 
 
-def _resized(frames: UInt8Array, size: tuple[int, ...], resize: Any = ops.resize_image) -> UInt8Array:
+def _resized(
+    frames: DeviceFrames, size: tuple[int, ...], resize: Callable[..., DeviceImage] = ops.resize_image
+) -> DeviceFrames:
     return ops.stack([resize(frame, (size[0], size[1])) for frame in frames])
 
 
@@ -169,11 +171,11 @@ class PartsEncoder:
         )
         return fitting_size(height * scale, width * scale, MULTIPLE)
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, 64) of (T, H, W, 3) uint8 RGB frames; cells are 4x4 input pixels."""
         return self.within(frames, np.ones((1, 1), bool))
 
-    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+    def within(self, frames: DeviceFrames, focus: ops.Mask) -> DescriptorGrid:
         """See `Focusing`. Coarse levels process whole frames, and add their detections to the focus."""
         if self.smallest_person is not None:  # such people may leave no trace at lower resolutions
             focus = np.ones_like(focus)
@@ -205,13 +207,13 @@ class PartsEncoder:
             short_side = min(round(min(height, width) * PERSON / self.smallest_person), _MAX_DETAIL)
         return self.at(short_side) if short_side > 1.1 * self.short_side else None
 
-    def people_by_turn(self, frame: UInt8Array) -> list[float]:
+    def people_by_turn(self, frame: DeviceImage) -> list[float]:
         """See `OrientationAware`. Runs the coarsest level only."""
         small = ops.resize_image(frame, self.input_size(frame.shape[0], frame.shape[1], self.levels - 1))[None]
         certainties = (self.network(ops.turn(small, quarters))[1] for quarters in range(4))
         return [float((ops.to_host(certainty) >= _UPRIGHT).mean()) for certainty in certainties]
 
-    def _run_blocks(self, images: UInt8Array, blocks: ops.Mask) -> tuple[Float32Array, Float32Array]:
+    def _run_blocks(self, images: DeviceFrames, blocks: ops.Mask) -> tuple[DeviceFloats, DeviceFloats]:
         """Like `_run`, on a mask of blocks of 32 pixels. Results are zero far from these."""
         parts = [each for window in windows(blocks) for each in tiles(window)]
         if blocks.all() and len(parts) == 1:
@@ -224,7 +226,7 @@ class PartsEncoder:
                 whole[index_of(tile, MULTIPLE // _STRIDE)] = result[index_of(tile, MULTIPLE // _STRIDE, padded)]
         return descriptors, certainty
 
-    def _run(self, images: UInt8Array) -> tuple[Float32Array, Float32Array]:
+    def _run(self, images: DeviceFrames) -> tuple[DeviceFloats, DeviceFloats]:
         """Descriptors (T, h, w, 64), and their maximum cosine with the built-in templates, (T, h, w)."""
         descriptors, certainty = self.network(images)[:2]
         if self.mirrored:
@@ -234,7 +236,7 @@ class PartsEncoder:
         return descriptors, certainty
 
 
-def confirmed(coarse: Float32Array, fine: Float32Array) -> Float32Array:
+def confirmed(coarse: ops.Floats, fine: ops.Floats) -> ops.Floats:
     """Reject detections of a coarse pyramid level that the finer level does not confirm.
 
     Coarse levels mistake walls and streets for close-ups of bodies. The finer level detects at least parts of a real
@@ -270,12 +272,12 @@ class SignsEncoder:
         self.channels = 3
         self.fingerprint = f"signs:{self.network.digest[:16]}"
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, 3) of (T, H, W, 3) uint8 RGB frames; cells are 4 x 4 pixels of the input."""
         height, width = frames.shape[1:3]
         scale = min(1.0, _SIGNS_LARGEST / min(height, width), 4 * _SIGNS_LARGEST / max(height, width))
 
-        def run(scale: float) -> Float32Array:
+        def run(scale: float) -> DeviceFloats:
             return self.network(_resized(frames, fitting_size(height * scale, width * scale, _SIGNS_MULTIPLE)))[0]
 
         descriptors = run(scale)
@@ -292,7 +294,7 @@ class SignsEncoder:
         return _covering(frames, descriptors)
 
 
-def _merge_plates(descriptors: Float32Array) -> None:
+def _merge_plates(descriptors: DeviceFloats) -> None:
     """Relabel each connected piece of text as a number plate if any of its cells may be one. Changes `descriptors`.
 
     Grey plates on cars of the same colour are often classified as words, but rarely over their whole length.
@@ -460,7 +462,7 @@ class ViTEncoder:
             size = self.short_side, int(self.short_side * long / short)
         return size if height <= width else (size[1], size[0])
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, D) of (T, H, W, 3) uint8 RGB frames."""
         height, width = frames.shape[1:3]
         size = self.input_size(height, width)

@@ -12,7 +12,7 @@ import numpy as np
 from .. import ops
 from .._core.concurrency import fork
 from .._core.sections import DETECTION_LEAD, Sections
-from .._core.types import Clip, Float32Array, Person, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceImage, Float32Array, Person
 from ..flow import FlowEstimator
 
 Item = TypeVar("Item")
@@ -20,7 +20,7 @@ Between = Literal["greatest", "mixed"]
 """How opacity between two keyframes is computed: the greatest of both predictions, which covers most, or a blend
 weighted by temporal distance (mixed), which is closest to running the network on the frame.
 """
-Positions = list[tuple[Float32Array | None, ...]]
+Positions = list[tuple[DeviceFloats | None, ...]]
 
 _SHORTEST = Fraction(1, 1000)  # minimum seconds between frames; with broken timestamps, groups would fill the memory
 _SMALL_SIDE = 120  # short side in pixels for change detection
@@ -34,9 +34,9 @@ class Frame(NamedTuple):
     of a section of a long video. section: the number of the section that begins, if any. new: see `new_pixels`.
     """
 
-    image: UInt8Array
+    image: DeviceImage
     pts: Fraction
-    flow: Float32Array | None
+    flow: DeviceFloats | None
     begins: bool
     section: int | None = None
     people: tuple[Person, ...] = ()
@@ -79,7 +79,7 @@ def groups_of(
     """
     group: list[Frame] = []
     last: Fraction | None = None
-    image: Float32Array | None = None
+    image: DeviceFloats | None = None
     invalid = None if recheck is None or checker is None or every == 1 else InvalidFlow(checker)
     for frame in frames_of(clips, section):
         if frame.begins and group:
@@ -112,7 +112,7 @@ def per_clip(
         yield clip, list(islice(results, len(clip)))
 
 
-def positions(size: tuple[int, int], flows: Sequence[Float32Array | None], *, device: ops.Device = None) -> Positions:
+def positions(size: tuple[int, int], flows: Sequence[DeviceFloats | None], *, device: ops.Device = None) -> Positions:
     """Locate the points of each frame of a group in the last keyframe, and in the next one.
 
     Displacements are accumulated and each keyframe is sampled once, because repeated interpolation erodes the edges of
@@ -127,7 +127,7 @@ def positions(size: tuple[int, int], flows: Sequence[Float32Array | None], *, de
         For each frame, coordinates (height, width, 2) in both keyframes; None where a cut lies in between.
     """
     grid = ops.pixel_grid(*size, device=device)
-    in_last: list[Float32Array | None] = [None for _ in flows]
+    in_last: list[DeviceFloats | None] = [None for _ in flows]
     in_next = in_last.copy()
     moved = ops.zeros((*size, 2), device=device)
     for index, flow in enumerate(flows):
@@ -146,7 +146,7 @@ def positions(size: tuple[int, int], flows: Sequence[Float32Array | None], *, de
     return list(zip(in_last, in_next, strict=True))
 
 
-def propagated(places: Positions, last: Float32Array, key: Float32Array, how: Between) -> list[Float32Array]:
+def propagated(places: Positions, last: DeviceFloats, key: DeviceFloats, how: Between) -> list[DeviceFloats]:
     """Propagate maps (h, w) or (h, w, C) of two keyframes to the frames in between.
 
     places: see `positions`. Returns a map for each frame of the group, the last of which is `key`.
@@ -171,7 +171,7 @@ class InvalidFlow:
         self._before: Any = None
         self._map: Float32Array | None = None
 
-    def advance(self, image: UInt8Array, flow_to_previous: Float32Array | None, *, reset: bool = False) -> float:
+    def advance(self, image: DeviceImage, flow_to_previous: DeviceFloats | None, *, reset: bool = False) -> float:
         """Advance to the next frame, and return the fraction of it where flow is invalid.
 
         reset: whether the previous frame is a keyframe.
@@ -194,14 +194,14 @@ class InvalidFlow:
         return float(self._map.mean())
 
 
-def small_grey(image: UInt8Array) -> Float32Array:
+def small_grey(image: DeviceImage) -> DeviceFloats:
     """Downsample a frame (H, W, 3) to a grey image (h, w), in which changes are detected."""
     scale = _SMALL_SIDE / min(image.shape[:2])
     size = (max(1, round(image.shape[0] * scale)), max(1, round(image.shape[1] * scale)))
     return ops.as_float32(ops.resize_grey(image, size))
 
 
-def new_pixels(before: Float32Array, now: Float32Array, flow_to_previous: Float32Array) -> ops.Mask:
+def new_pixels(before: DeviceFloats, now: DeviceFloats, flow_to_previous: DeviceFloats) -> ops.Mask:
     """Return a mask (h, w) of the pixels that differ from the motion-compensated previous frame.
 
     This detects people who step out from behind something, or appear for a few frames only. Both frames are given by

@@ -14,7 +14,7 @@ from safetensors import SafetensorError
 
 from .. import ops
 from .._core.errors import DependencyError, OptionError, WeightsError
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceImage, Float32Array
 from ..models.engine import ModuleSource, load_network
 from ..models.weights import weights_sha256
 from .people import non_maximum_suppression
@@ -94,7 +94,7 @@ class HubDetector:
             names = ", ".join(sorted(self._numbers)[:_MAX_LISTED])
             raise OptionError(f"{self.name} does not know {unknown[0]!r}; choose from {names}{more}")
 
-    def __call__(self, frame: UInt8Array, least: float = 0.5) -> Float32Array:
+    def __call__(self, frame: DeviceImage, least: float = 0.5) -> Float32Array:
         """Detect objects in a frame (H, W, 3) uint8 RGB.
 
         Returns (n, 5) float32: x0, y0, x1, y1 in pixels, and a score from `least` to 1.

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceImage, Float32Array, UInt8Array
 from ..models.engine import FileSource, load_network
 from .features import ASSETS, ENCODER_PATH, fitting_size
 
@@ -64,7 +64,7 @@ class PersonDetector:
         other.short_side = short_side
         return other
 
-    def __call__(self, frame: UInt8Array, least: float = 0.2) -> Float32Array:
+    def __call__(self, frame: DeviceImage, least: float = 0.2) -> Float32Array:
         """Detect people in a frame (H, W, 3) uint8 RGB.
 
         Returns (n, 5) float32: x0, y0, x1, y1 in pixels, and a score from `least` to 1.

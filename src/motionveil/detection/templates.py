@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, cast, get_args
+from typing import Any, Literal, NamedTuple, cast, get_args, overload
 
 import numpy as np
 import platformdirs
@@ -21,7 +21,7 @@ import safetensors.numpy
 from .. import ops
 from .._core.atomic_files import locked, write_file
 from .._core.errors import OptionError, TemplateError
-from .._core.types import Float32Array, Part, Point, UInt8Array
+from .._core.types import DeviceFloats, DeviceImage, Float32Array, Part, Point, UInt8Array
 from ..ops import Mask
 from .features import ASSETS, DescriptorGrid, FeatureExtractor
 
@@ -435,7 +435,7 @@ class Cells(NamedTuple):
     offset: Point
 
 
-def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> Float32Array:
+def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> DeviceFloats:
     """max(0, cosine) of each cell and template, (T, K, h, w) float32 in [0, 1]: the summand of Eq. 1.
 
     For templates of objects, `Template.span` is mapped to [0, 1].
@@ -449,12 +449,13 @@ def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> Floa
     return ops.as_float32(cosines.clip(0, 1).swapaxes(1, 3).swapaxes(2, 3))
 
 
-def combine(maps: Float32Array, how: Combine) -> Float32Array:
+def combine(maps: ops.Floats, how: Combine) -> ops.Floats:
     """Combine maps (..., K, h, w) to (..., h, w): 'mean' is Eq. 1; with 'max', one matching template suffices."""
     if how == "mean":
         return cast(Float32Array, maps.mean(axis=-3))
     if how == "max":
-        return ops.greatest([maps[..., index, :, :] for index in range(maps.shape[-3])])
+        each: list[ops.Floats] = [maps[..., index, :, :] for index in range(maps.shape[-3])]
+        return ops.greatest(each)
     raise OptionError(f"unknown combination {how!r}; choose from {', '.join(get_args(Combine))}")
 
 
@@ -476,7 +477,7 @@ def matched(templates: Sequence[Template], grid: DescriptorGrid) -> list[Templat
     return found
 
 
-def refine(values: Float32Array, cells: Cells, factor: int) -> tuple[Float32Array, Cells]:
+def refine(values: ops.Floats, cells: Cells, factor: int) -> tuple[ops.Floats, Cells]:
     """Resample a map (h, w) to cells smaller by an integer factor; returns it with those cells."""
     stride = Point(cells.stride.x / factor, cells.stride.y / factor)
     offset = Point(*(o - (s - t) / 2 for o, s, t in zip(cells.offset, cells.stride, stride, strict=True)))
@@ -484,15 +485,16 @@ def refine(values: Float32Array, cells: Cells, factor: int) -> tuple[Float32Arra
     return finer, Cells(stride, offset)
 
 
-def to_frame(values: Float32Array, grid: DescriptorGrid | Cells, size: tuple[int, int]) -> Float32Array:
+def to_frame(values: ops.Floats, grid: DescriptorGrid | Cells, size: tuple[int, int]) -> ops.Floats:
     """Resample a map (h, w) to the frame (height, width), bilinear between cell centres: R in Eq. 2."""
     rows, columns = values.shape
-    (x, y), offset = grid.stride, grid.offset
-    if np.allclose((x * columns, y * rows, *offset), (size[1], size[0], (x - 1) / 2, (y - 1) / 2), rtol=0, atol=1e-6):
+    (x, y), (left, top) = grid.stride, grid.offset
+    spanning = (size[1], size[0], (x - 1) / 2, (y - 1) / 2)
+    if np.allclose((x * columns, y * rows, left, top), spanning, rtol=0, atol=1e-6):
         return ops.resize_map(values, size)
     points = ops.pixel_grid(*size, device=ops.device_of(values))
-    points[..., 0] = (points[..., 0] - offset.x) / x
-    points[..., 1] = (points[..., 1] - offset.y) / y
+    points[..., 0] = (points[..., 0] - left) / x
+    points[..., 1] = (points[..., 1] - top) / y
     return ops.sample(values, points)
 
 
@@ -501,7 +503,11 @@ def background(saliency: Float32Array) -> float:
     return min(float(np.floor(np.median(saliency) * 20) / 20), 0.95)
 
 
-def saliency_maps(frame: UInt8Array, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array:
+@overload
+def saliency_maps(frame: UInt8Array, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array: ...
+@overload
+def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> DeviceFloats: ...
+def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> DeviceFloats:
     """Compute one saliency map per template, (K, H, W) float32 in [0, 1].
 
     Args:
@@ -519,7 +525,7 @@ def saliency_maps(frame: UInt8Array, templates: Sequence[Template], extractor: F
     """
     check_fingerprints(templates, extractor)
     grid = extractor(frame[None])
-    maps = clamped_cosines(grid, templates)[0]
+    maps: DeviceFloats = clamped_cosines(grid, templates)[0]
     return ops.stack([to_frame(values, grid, (frame.shape[0], frame.shape[1])) for values in maps])
 
 
@@ -529,7 +535,7 @@ def heads_in(what: UInt8Array | None) -> Float32Array | None:
     return None if heads is None or not heads.any() else heads.astype(np.float32)
 
 
-def things_in(opacity: Float32Array, part: Part = Part.OTHER) -> UInt8Array:
+def things_in(opacity: DeviceFloats, part: Part = Part.OTHER) -> UInt8Array:
     """An entry of `Clip.what` with the same part wherever the opacity (H, W) is at least 0.5."""
     size = -(-opacity.shape[0] // _CELL), -(-opacity.shape[1] // _CELL)
     return np.where(ops.to_host(ops.resize_map(opacity, size)) >= 0.5, part, 0).astype(np.uint8)

@@ -4,14 +4,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import partial
-from typing import Literal, cast, get_args
+from typing import Literal, get_args
 
 import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
 from .._core.sections import SECTION, Renewals
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
 from ..detection.templates import heads_in
 from ..flow import camera_motion
 from ..noise import NoiseField, NoiseStatistics, default_grain, hidden_motion, with_stiff_heads
@@ -73,7 +73,7 @@ class FigureAndGround(Filler):
         if self.ground not in get_args(Ground):
             raise OptionError(f"no ground {self.ground!r}; choose from {', '.join(get_args(Ground))}")
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """Frames of figures on a ground."""
         scene: _Scene | None = None
         for clip in clips:
@@ -100,14 +100,14 @@ class _Scene:
             ops.to_device(ops.as_uint8(np.full((height, width, 3), colour, np.float32) * 255), self._device)
             for colour in (_RESTING, _HEAD)
         )
-        self._ground_image: UInt8Array | None = None
+        self._ground_image: DeviceImage | None = None
         self._to_renew = 0
-        self._light: Float32Array | None = None
+        self._light: DeviceFloats | None = None
         self._last_pts: Fraction | None = None
 
     def draw(
-        self, opacity: Float32Array, what: UInt8Array | None, flow: Float32Array | None, pts: Fraction
-    ) -> UInt8Array:
+        self, opacity: DeviceFloats, what: UInt8Array | None, flow: DeviceFloats | None, pts: Fraction
+    ) -> DeviceImage:
         """The next frame, (H, W, 3). opacity: (H, W). what, flow: see `Clip`. pts: in seconds."""
         side, heads = min(self._size), heads_in(what)
         if what is not None:
@@ -137,7 +137,8 @@ class _Scene:
             if self._settings.light:
                 self._light = self._lighting(own, camera, seconds)
         if self._settings.light:
-            resting, strength = self._resting, ops.zeros(self._size, device=self._device) + _AT_REST
+            resting: DeviceImage = self._resting
+            strength = ops.zeros(self._size, device=self._device) + _AT_REST
             if heads is not None:
                 of_heads = ops.smooth(ops.resize_map(heads, self._size), _OUTLINE * side)
                 resting = ops.blend(resting, self._head, ops.to_device(of_heads, self._device))
@@ -147,11 +148,12 @@ class _Scene:
         assert self._ground_image is not None
         return ops.blend(self._ground_image, noise, shape)
 
-    def _lighting(self, own: Float32Array, camera: Float32Array | None, seconds: float) -> Float32Array:
+    def _lighting(self, own: DeviceFloats, camera: DeviceFloats | None, seconds: float) -> DeviceFloats:
         """Brightness from motion, (h, w) in [0, 1]: rises at once, and then decays while it moves with the flow."""
         step = own if camera is None else own - camera
         speed = (step * step).sum(-1) ** 0.5 / (min(own.shape[0], own.shape[1]) * max(seconds, 1e-3))
-        now = cast(Float32Array, speed / (speed + _FAST / 2))
+        now: DeviceFloats = speed / (speed + _FAST / 2)
         if self._light is None or self._light.shape != now.shape:
             return now
-        return ops.greatest([now, ops.warp(self._light, own) * 0.5 ** (seconds / _AFTERGLOW)])
+        fading: float = 0.5 ** (seconds / _AFTERGLOW)
+        return ops.greatest([now, ops.warp(self._light, own) * fading])

@@ -11,7 +11,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceFrames, Float32Array, UInt8Array
 
 Colour = str | tuple[int, int, int]
 
@@ -34,12 +34,12 @@ class Filler(Protocol):
         """Whether pixels at opacity 1 reveal nothing about the original but motion and outline."""
         ...
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """The filling (T, H, W, 3) uint8 for each clip (with `flow_to_previous` and `opacity`)."""
         ...
 
 
-def _filled(clip: Clip, fill: Callable[[UInt8Array, Float32Array], UInt8Array]) -> UInt8Array:
+def _filled(clip: Clip, fill: Callable[[UInt8Array, Float32Array], UInt8Array]) -> DeviceFrames:
     """Map a function over each frame (H, W, 3) of a clip and its opacity, on the CPU."""
     assert clip.opacity is not None
     frames = zip(clip.frames, clip.opacity, strict=True)
@@ -70,7 +70,7 @@ class SolidColour(Filler):
     def __post_init__(self) -> None:
         self.colour = _parse(self.colour)
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """Frames of that colour."""
         for clip in clips:
             yield ops.to_device(np.full(tuple(clip.frames.shape), self.colour, np.uint8), ops.device_of(clip.frames))
@@ -100,7 +100,7 @@ class MeanFill(Filler):
 
     independent = False
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """Frames of the mean colour of the covered pixels; of the whole frame if there are none."""
 
         def fill(frame: UInt8Array, opacity: Float32Array) -> UInt8Array:
@@ -137,7 +137,7 @@ class Inpainting(Filler):
         if self.short_side < 16:
             raise OptionError(f"inpainting needs a short side of at least 16 pixels, not {self.short_side}")
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """The frames with covered pixels inpainted."""
         for clip in clips:
             yield _filled(clip, lambda frame, opacity: ops.inpaint(frame, opacity > 0, self.short_side))
@@ -149,7 +149,7 @@ class _Reduced(Filler):
     independent = False
     relative: float | None = None
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         largest = 0.0
 
         def fill(frame: UInt8Array, opacity: Float32Array) -> UInt8Array:

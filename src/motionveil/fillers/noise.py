@@ -7,7 +7,7 @@ import numpy as np
 
 from .. import ops
 from .._core.sections import SECTION, Renewals
-from .._core.types import Clip, UInt8Array
+from .._core.types import Clip, DeviceFrames, DeviceImage
 from ..detection.templates import heads_in
 from ..noise import NoiseField, NoiseStatistics, Palette, Transport, draw_noise, statistics_of
 from ..noise.region import hidden_motion, relief, with_stiff_heads
@@ -56,7 +56,7 @@ class MotionNoise(Filler):
         """True, unless the statistics were measured."""
         return not statistics_of(self.statistics).measured
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """The noise for each clip."""
         noise_field: NoiseField | None = None
         renewals = Renewals(self.seed, self.section)
@@ -119,7 +119,7 @@ class IidNoise(Filler):
         """True, unless the statistics were measured."""
         return not statistics_of(self.statistics).measured
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """Independent noise for each frame."""
         renewals = Renewals(self.seed, self.section)
         generator = renewals.first
@@ -130,7 +130,7 @@ class IidNoise(Filler):
                 noise.append(self._draw(clip, generator))
             yield ops.stack(noise)
 
-    def _draw(self, clip: Clip, generator: np.random.Generator) -> UInt8Array:
+    def _draw(self, clip: Clip, generator: np.random.Generator) -> DeviceImage:
         statistics = statistics_of(self.statistics)
         picture = draw_noise(*clip.frames.shape[1:3], grain=self.grain, statistics=statistics, generator=generator)
         return ops.to_device(picture, ops.device_of(clip.frames))
@@ -145,10 +145,10 @@ class StaticNoise(IidNoise):
         ```
     """
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """The same noise for each frame."""
         generator = np.random.default_rng(self.seed)
-        picture: UInt8Array | None = None
+        picture: DeviceImage | None = None
         for clip in clips:
             picture = self._draw(clip, generator) if picture is None else picture
             yield ops.stack([picture] * len(clip))

@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from .. import ops
 from .._core.sections import SECTION, Renewals
-from .._core.types import Clip, Float32Array, Part, Person, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.templates import things_in
 from ..flow import camera_motion
 from ..people.body import EARS, JOINTS, body_model, occupied, torso_of
@@ -63,7 +63,7 @@ class StandIn(Filler):
     """Left out of the repr, which goes into manifests."""
     section: float = field(default=SECTION, repr=False)
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """The background with figures in the hidden regions of each clip; elsewhere the frames as they are."""
         scene: _Scene | None = None
         for clip in clips:
@@ -90,18 +90,18 @@ class _Scene:
         grain = self._generator.normal(_MIDDLE, _GRAIN, (2 * self._canvas[0], 2 * self._canvas[1], 1))
         self._grain = ops.as_uint8(grain.astype(np.float32)).repeat(3, -1)
         self._background = Background()
-        self._empty: UInt8Array | None = None  # the last frame, if there are no people in it
+        self._empty: DeviceImage | None = None  # the last frame, if there are no people in it
         self._light = 1.0
 
     def draw(
         self,
-        frame: UInt8Array,
-        opacity: Float32Array,
+        frame: DeviceImage,
+        opacity: DeviceFloats,
         what: UInt8Array | None,
         people: Sequence[Person],
-        flow: Float32Array | None,
+        flow: DeviceFloats | None,
         pts: Fraction,
-    ) -> UInt8Array:
+    ) -> DeviceImage:
         """The next frame, (H, W, 3). opacity: (H, W). what, people, flow: see `Clip`. pts: in seconds."""
         new = self._renewals.at(pts)
         self._generator, cut = new or self._generator, flow is None or new is not None
@@ -140,8 +140,8 @@ class _Scene:
         # Each frame uses a different crop of the same grain texture.
         down, across = self._generator.integers(0, self._canvas)
         grain = self._grain[down:, across:][: small.shape[0], : small.shape[1]]
-        small = ops.to_device(ops.mix(small, 1.0, grain, self._light, -_MIDDLE * self._light), ops.device_of(frame))
-        return ops.enlarge(frame, small, self._factor, rows.start * self._factor, columns.start * self._factor)
+        grainy = ops.to_device(ops.mix(small, 1.0, grain, self._light, -_MIDDLE * self._light), ops.device_of(frame))
+        return ops.enlarge(frame, grainy, self._factor, rows.start * self._factor, columns.start * self._factor)
 
     def _figures(self, people: Sequence[Person], hidden: ops.Mask) -> Iterator[Figure]:
         """Draw the hidden people, back to front."""

@@ -12,7 +12,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceImage, Float32Array, UInt8Array
 
 _SIGNATURE_SIZE = (36, 48)
 _BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
@@ -28,11 +28,11 @@ class FlowEstimator(Protocol):
     (`between`). Subclasses inherit `__call__`, which does both.
     """
 
-    def prepare(self, frame: UInt8Array) -> Any:
+    def prepare(self, frame: DeviceImage) -> Any:
         """Preprocess a frame (H, W, 3) uint8 RGB. The result is opaque and must not be modified."""
         ...
 
-    def between(self, source: Any, target: Any) -> Float32Array:
+    def between(self, source: Any, target: Any) -> DeviceFloats:
         """Estimate flow from one prepared frame to another of the same size.
 
         Returns:
@@ -41,7 +41,7 @@ class FlowEstimator(Protocol):
         """
         ...
 
-    def __call__(self, source: UInt8Array, target: UInt8Array) -> Float32Array:
+    def __call__(self, source: DeviceImage, target: DeviceImage) -> DeviceFloats:
         """Estimate flow from `source` to `target`, both (H, W, 3) uint8 RGB. Returns the same as `between`.
 
         Raises:
@@ -52,7 +52,7 @@ class FlowEstimator(Protocol):
         return self.between(self.prepare(source), self.prepare(target))
 
 
-def _signature(frame: UInt8Array) -> Float32Array:
+def _signature(frame: DeviceImage) -> DeviceFloats:
     """A small, smoothed luma image to compare whole frames, (36, 48) float32."""
     return ops.smooth(ops.as_float32(ops.resize_grey(frame, _SIGNATURE_SIZE)), 1.0)
 
@@ -66,7 +66,7 @@ def _is_cut(before: Float32Array, now: Float32Array) -> bool:
     return scale == 0 or float((a * b).sum()) / scale < 0.6
 
 
-def shows_another_scene(before: UInt8Array, now: UInt8Array) -> bool:
+def shows_another_scene(before: DeviceImage, now: DeviceImage) -> bool:
     """Whether there is a cut between two consecutive frames, (H, W, 3) uint8 each."""
     return _is_cut(*(ops.to_host(_signature(frame)) for frame in (before, now)))
 
@@ -91,7 +91,7 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
         if clip.flow_to_previous is not None:
             yield clip
             continue
-        flows: list[Float32Array | None] = []
+        flows: list[DeviceFloats | None] = []
         # Cuts are detected on the host; only the small images of a clip are transferred, all at once.
         signatures = ops.to_host(ops.stack([_signature(frame) for frame in clip.frames]))
         for frame, now in zip(clip.frames, signatures, strict=True):
@@ -106,7 +106,7 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
         yield replace(clip, flow_to_previous=tuple(flows))
 
 
-def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | None:
+def camera_motion(flow: ops.Floats, hidden: DeviceFloats) -> ops.Floats | None:
     """Fit a similarity transform (translation, rotation, scale) to the background flow.
 
     Least squares, reweighted by how well each point fits, so that independently moving objects do not count. Parallax
@@ -138,7 +138,7 @@ def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | No
     motion = np.asarray(shift + factor * grid, np.complex64)
     if np.abs(fitted := motion[..., None].view(np.float32)).max() < _AT_REST:
         return None
-    return ops.to_device(fitted, ops.device_of(flow))
+    return ops.beside(fitted, flow)
 
 
 _PRESETS = {
@@ -161,7 +161,7 @@ class PreparedFrame(NamedTuple):
     device: ops.Device  # the frame's device; the search itself runs on the CPU
 
 
-def _small_grey(frame: UInt8Array, short_side: int) -> UInt8Array:
+def _small_grey(frame: DeviceImage, short_side: int) -> UInt8Array:
     """The luma (h, w) of a frame, downsampled to about this short side by an integer factor; on the CPU."""
     height, width = frame.shape[:2]
     factor = max(1, round(min(height, width) / short_side))
@@ -201,7 +201,7 @@ class DISFlow(FlowEstimator):
         """A copy that is coarser and faster: accurate enough to warp masks and to estimate camera motion."""
         return replace(self, short_side=min(self.short_side, _MASK_SIDE), refinements=1, sparse=sparse or self.sparse)
 
-    def prepare(self, frame: UInt8Array) -> PreparedFrame:
+    def prepare(self, frame: DeviceImage) -> PreparedFrame:
         """Downsample and smooth the frame in greyscale, and measure its texture."""
         small = _small_grey(frame, self.short_side)
         height, width = small.shape
@@ -211,7 +211,7 @@ class DISFlow(FlowEstimator):
             small = np.pad(small, [(0, max(0, _MIN_SIDE - length)) for length in small.shape], mode="edge")
         return PreparedFrame(small, _certainty(small), (height, width), ops.device_of(frame))
 
-    def between(self, source: PreparedFrame, target: PreparedFrame) -> Float32Array:
+    def between(self, source: PreparedFrame, target: PreparedFrame) -> DeviceFloats:
         """Flow (h, w, 2) at half the resolution of the downsampled frames, in pixels of its own grid."""
         # OpenCV's object holds buffers, so each call takes an idle one: several videos may share one estimator.
         try:
@@ -280,11 +280,11 @@ class FarnebackFlow(FlowEstimator):
     levels: int = 4
     iterations: int = 2
 
-    def prepare(self, frame: UInt8Array) -> tuple[UInt8Array, ops.Device]:
+    def prepare(self, frame: DeviceImage) -> tuple[UInt8Array, ops.Device]:
         """The luma (h, w) of the downsampled frame, and the frame's device; estimation itself runs on the CPU."""
         return _small_grey(frame, self.short_side), ops.device_of(frame)
 
-    def between(self, source: tuple[UInt8Array, ops.Device], target: tuple[UInt8Array, ops.Device]) -> Float32Array:
+    def between(self, source: tuple[UInt8Array, ops.Device], target: tuple[UInt8Array, ops.Device]) -> DeviceFloats:
         """Flow (h, w, 2) in pixels of the downsampled frames."""
         estimate: Any = cv2.calcOpticalFlowFarneback
         flow = estimate(source[0], target[0], None, 0.5, self.levels, self.window, self.iterations, 7, 1.5, 0)

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceFloats, DeviceImage
 from ..models.engine import InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from ..models.weights import WEIGHTS, find_weights, weights_sha256
 from .motion import FlowEstimator
@@ -85,7 +85,7 @@ class RAFTFlow(FlowEstimator):
             f"scale={self.scale:g}, engine={self._update.engine!r})"
         )
 
-    def prepare(self, frame: UInt8Array) -> EncodedFrame:
+    def prepare(self, frame: DeviceImage) -> EncodedFrame:
         """Encode a frame."""
         height, width = (max(1, round(length * self.scale)) for length in frame.shape[:2])
         needed = 4 * (height / 8 * width / 8) ** 2 * 4 / 3  # for the correlation volume
@@ -97,8 +97,9 @@ class RAFTFlow(FlowEstimator):
         features = self._encode(ops.to_device(ops.resize_image(frame, (height, width)), self.device)[None])
         return EncodedFrame(features, (height, width), ops.device_of(frame))
 
-    def between(self, source: EncodedFrame, target: EncodedFrame) -> Float32Array:
+    def between(self, source: EncodedFrame, target: EncodedFrame) -> DeviceFloats:
         """Flow (h, w, 2) in pixels of the resized frames."""
         with require_torch().inference_mode():
             flow = self._raft.estimate(source.features, target.features, source.size, self.iterations, self._update)
-        return ops.to_device(flow[0].permute(1, 2, 0).contiguous(), source.device)
+        found: DeviceFloats = flow[0].permute(1, 2, 0).contiguous()
+        return ops.to_device(found, source.device)

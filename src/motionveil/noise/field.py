@@ -6,7 +6,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceFloats, DeviceImage
 from .colours import PALETTES, WIDE, NoiseStatistics, Palette, table_of
 from .image import NoiseImage
 from .particles import ParticleField
@@ -81,14 +81,14 @@ class NoiseField:
             ops.to_device(255 * np.array(each, np.float32), device) for each in (statistics.mean, statistics.std)
         )
         blank = ops.resize_image(self._coloured(ops.zeros((1, 1, 1), device=device)), (height, width))
-        self._blank = blank if planar is None else ops.as_planar(blank, planar)
+        self._blank: DeviceImage = blank if planar is None else ops.as_planar(blank, planar)
 
     def advance(
         self,
-        flow_to_previous: Float32Array | None,
-        opacity: Float32Array | None = None,
-        light: Float32Array | None = None,
-    ) -> UInt8Array:
+        flow_to_previous: DeviceFloats | None,
+        opacity: DeviceFloats | None = None,
+        light: DeviceFloats | None = None,
+    ) -> DeviceImage:
         """The noise of the next frame, (H, W, 3) uint8.
 
         Args:
@@ -102,7 +102,7 @@ class NoiseField:
         if not values.shape[0]:
             return self._blank
         # Map the normal distribution to a nearly uniform one.
-        level = values / (values * values + np.float32(np.pi / 2)) ** 0.5
+        level: DeviceFloats = values / (values * values + np.float32(np.pi / 2)) ** 0.5
         if light is not None:
             lit = ops.resize_map(light, self._particles.size)[rows, columns, None]
             level = np.float32(_TEXTURE) * level + np.float32(_LIGHT) * lit
@@ -113,7 +113,7 @@ class NoiseField:
         """Replace the noise within a few frames by noise from this generator alone, see `sections.Renewals`."""
         (self.image or self._particles).renew(generator)
 
-    def _coloured(self, level: Float32Array) -> UInt8Array:
+    def _coloured(self, level: DeviceFloats) -> DeviceImage:
         """Map a field (h, w, C) in [-1, 1] to colours (h, w, 3)."""
         shown = ops.as_uint8(self._middle + self._half * level)
         return shown if self._table is None else ops.recoloured(shown, self._table)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceFloats, DeviceImage, Float32Array, UInt8Array
 from .colours import WIDE, NoiseStatistics
 
 
@@ -87,7 +87,7 @@ class NoiseImage:
         self.transport = None if first_frame else AccumulatedTransport(self._coarse_size, generator, device)
         self._grid = ops.pixel_grid(*self.size, device=device)
 
-    def advance(self, flow_to_previous: Float32Array | None) -> UInt8Array:
+    def advance(self, flow_to_previous: DeviceFloats | None) -> DeviceImage:
         """The noise of the next frame, (H, W, 3) uint8."""
         if self.transport is not None:
             layers = self.transport.advance(flow_to_previous)
@@ -106,7 +106,7 @@ class NoiseImage:
         if self.transport is not None:
             self.transport.renew(generator)
 
-    def _sample(self, displacement: Float32Array) -> UInt8Array:
+    def _sample(self, displacement: DeviceFloats) -> DeviceImage:
         """Sample the noise image at displaced pixels."""
         points = self._grid + ops.resize_flow(displacement, self.size)
         # The image is periodic: keep coordinates small, where sampling is exact.
@@ -118,7 +118,7 @@ class NoiseImage:
 class Layer(NamedTuple):
     """One sample of the noise image. A frame blends one or two layers."""
 
-    displacement: Float32Array  # (h, w, 2), from each pixel to its sampling position
+    displacement: DeviceFloats  # (h, w, 2), from each pixel to its sampling position
     weight: float = 1.0  # the squared weights of a frame's layers sum to 1, which preserves contrast
 
 
@@ -141,10 +141,10 @@ class AccumulatedTransport:
     def __init__(self, size: tuple[int, int], generator: np.random.Generator, device: ops.Device = None) -> None:
         self.size, self.device, self.generator = size, device, generator
         self.displacement = ops.zeros((*size, 2), device=device)
-        self.next_displacement: Float32Array | None = None
+        self.next_displacement: DeviceFloats | None = None
         self.age = 0
 
-    def advance(self, flow_to_previous: Float32Array | None) -> list[Layer]:
+    def advance(self, flow_to_previous: DeviceFloats | None) -> list[Layer]:
         """The layers of the next frame: one, or two during a cross-fade."""
         if flow_to_previous is None:
             # A new scene shares no motion with the last one, so it starts at another position of the noise.
@@ -171,12 +171,12 @@ class AccumulatedTransport:
         self.generator = generator
         self.next_displacement, self.age = self._random_offset(), 0
 
-    def _random_offset(self) -> Float32Array:
+    def _random_offset(self) -> DeviceFloats:
         """Displacements (h, w, 2) to one random position of the noise."""
         offset = np.asarray(self.generator.random(2) * self.size[::-1], np.float32)
         return ops.zeros((*self.size, 2), device=self.device) + ops.to_device(offset, self.device)
 
-    def _propagate(self, displacement: Float32Array, flow: Float32Array) -> tuple[Float32Array, float]:
+    def _propagate(self, displacement: DeviceFloats, flow: DeviceFloats) -> tuple[DeviceFloats, float]:
         """Displacements moved with the flow and relaxed, and the fraction of the frame that was distorted."""
         propagated = ops.warp(displacement, flow) + flow
         largest, smallest = stretch(propagated[::_COARSE, ::_COARSE], float(_COARSE))
@@ -188,7 +188,7 @@ class AccumulatedTransport:
         return propagated, distorted
 
 
-def stretch(displacement: Float32Array, spacing: float) -> tuple[Float32Array, Float32Array]:
+def stretch(displacement: DeviceFloats, spacing: float) -> tuple[DeviceFloats, DeviceFloats]:
     """The largest and smallest singular values of the Jacobian of p + d(p), (h, w) each.
 
     Noise is compressed above 1 and stretched below. spacing: distance between samples of the displacement in pixels.

@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from .. import ops
-from .._core.types import Float32Array
+from .._core.types import DeviceFloats, Float32Array
 
 # Lengths are relative to the standard deviation of a blob, densities to the initial one.
 _SPACING = 1.0  # distance between particles
@@ -54,8 +54,8 @@ class ParticleField:
         self._is_inner = np.pad(np.ones((size[0] + 2, size[1] + 2), bool), self.border - 1)
 
     def advance(
-        self, flow_to_previous: Float32Array | None, opacity: Float32Array | None = None
-    ) -> tuple[Float32Array, tuple[slice, slice]]:
+        self, flow_to_previous: DeviceFloats | None, opacity: DeviceFloats | None = None
+    ) -> tuple[DeviceFloats, tuple[slice, slice]]:
         """The field of the next frame, (r, c, C), standard normal, and the rows and columns of the grid that it covers.
 
         flow_to_previous: None after a cut. opacity: (H, W), where the field is visible; None for everywhere.
@@ -186,7 +186,7 @@ class ParticleField:
         planes = [np.bincount(index, shares * np.tile(channel, 4), height * width) for channel in values.T]
         return np.stack(planes, -1).astype(np.float32).reshape(height, width, -1)
 
-    def _draw(self, particles: Particles, part: tuple[slice, slice]) -> Float32Array:
+    def _draw(self, particles: Particles, part: tuple[slice, slice]) -> DeviceFloats:
         """The field in a part of the grid."""
         weight = particles["weight"][:, None]
         rows, columns = part
@@ -197,4 +197,4 @@ class ParticleField:
         # The square of a Gaussian is a Gaussian, narrower by the square root of 2.
         field = ops.smooth(points[..., :-1], self.sigma).reshape(*points.shape[:2], -1)[inside]
         power = ops.smooth(points[..., -1], self.sigma / 2**0.5)[inside] / (4 * np.pi * self.sigma**2)
-        return cast(Float32Array, field / (power.clip(1e-9) ** 0.5)[..., None])
+        return cast(DeviceFloats, field / (power.clip(1e-9) ** 0.5)[..., None])

@@ -6,7 +6,7 @@ from typing import Protocol, TypeVar
 
 from .. import ops
 from .._core.concurrency import fork
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceFrames
 from ..fillers import Filler, StandIn
 from ..flow import FlowEstimator, with_motion
 from ..people import People, level_gait
@@ -42,11 +42,11 @@ class Explained:
     """
 
     original: Clip
-    filling: UInt8Array = field(repr=False)
+    filling: DeviceFrames = field(repr=False)
     obfuscated: Clip
 
     @property
-    def opacity(self) -> Float32Array:
+    def opacity(self) -> DeviceFloats:
         """(T, H, W) float32 in [0, 1], how much of each pixel was replaced."""
         assert self.original.opacity is not None
         return self.original.opacity
@@ -140,5 +140,5 @@ def on_host(clip: Clip) -> Clip:
     return clip if ops.device_of(clip.frames) is None else _with_frames(clip, ops.to_host(clip.frames))
 
 
-def _with_frames(clip: Clip, frames: UInt8Array) -> Clip:
+def _with_frames(clip: Clip, frames: DeviceFrames) -> Clip:
     return replace(clip, frames=frames, flow_to_previous=None, opacity=None, what=None)

@@ -7,7 +7,7 @@ from functools import cache
 from typing import Any, Self, TypeVar
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
 from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
 from ..flow import FlowEstimator
 from .factory import Frames, Networks
@@ -81,11 +81,11 @@ class CachedExtractor(_CachedNetwork):
     def channels(self) -> int:
         return int(self._network.channels)
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         grid: DescriptorGrid = self._cached(lambda: self._network(frames), _frames_key(frames))
         return grid
 
-    def within(self, frames: UInt8Array, focus: ops.Mask) -> DescriptorGrid:
+    def within(self, frames: DeviceFrames, focus: ops.Mask) -> DescriptorGrid:
         """Compute descriptors inside a mask (h, w), or everywhere if the extractor is not `Focusing`."""
         if not isinstance(self._network, Focusing):
             return self(frames)
@@ -96,7 +96,7 @@ class CachedExtractor(_CachedNetwork):
         found = self._network.in_detail(height, width) if isinstance(self._network, Detailed) else None
         return None if found is None else CachedExtractor(found, self._cache)
 
-    def people_by_turn(self, frame: UInt8Array) -> Sequence[float]:
+    def people_by_turn(self, frame: DeviceImage) -> Sequence[float]:
         """Score the four rotations of a frame. Assumes upright if the extractor is not `OrientationAware`."""
         if not isinstance(self._network, OrientationAware):
             return 1.0, 0.0, 0.0, 0.0
@@ -110,13 +110,14 @@ Prepared = tuple[object, Callable[[], Any]]
 class CachedFlow(_CachedNetwork, FlowEstimator):
     """A flow estimator with a cache."""
 
-    def prepare(self, frame: UInt8Array) -> Prepared:
+    def prepare(self, frame: DeviceImage) -> Prepared:
         """Return the frame's cache key, and defer preprocessing until a cache miss."""
         return _frames_key(frame), cache(lambda: self._network.prepare(frame))
 
-    def between(self, source: Prepared, target: Prepared) -> Float32Array:
+    def between(self, source: Prepared, target: Prepared) -> DeviceFloats:
         """Return the flow (h, w, 2) between two prepared frames, from the cache if possible."""
-        return self._cached(lambda: self._network.between(source[1](), target[1]()), source[0], target[0])
+        flow: DeviceFloats = self._cached(lambda: self._network.between(source[1](), target[1]()), source[0], target[0])
+        return flow
 
 
 class RememberingNetworks(Networks):
@@ -148,6 +149,6 @@ class RememberingNetworks(Networks):
         return CachedFlow(super().flow, self._cache)
 
 
-def _frames_key(frames: UInt8Array) -> tuple[object, ...]:
+def _frames_key(frames: DeviceImage) -> tuple[object, ...]:
     """Cache key for frames, from their content and device."""
     return ops.device_of(frames), frames.shape, hashlib.blake2b(ops.to_host(frames).tobytes()).digest()

@@ -1,9 +1,9 @@
 """Array operations with identical semantics on all devices. The only package that distinguishes between devices.
 
 Arrays are numpy arrays on the CPU and torch tensors on a GPU; a function runs on the device of its first array.
-Annotations in the whole package name numpy arrays, and include tensors of the same shape and type. Code that runs on
-both uses only these functions, and the operators and methods that both kinds of array have. Frames may also be
-`Planar`, as videos store them.
+Frames may also be `Planar`, as videos store them. `DeviceImage`, `DeviceFrames` and `DeviceFloats` are the types of
+values that may be any of these, and `to_host` turns them into numpy arrays. Functions annotated with `Array`, `Image`
+or `Floats` accept all kinds, and return numpy arrays for numpy arrays.
 
 Points are (x, y) with pixel centres at integers. Flow is (h, w, 2) float32, x right then y down, in pixels of its own
 grid: point p of the source lies at p + flow[p] in the target.
@@ -15,19 +15,21 @@ from contextlib import contextmanager
 from functools import lru_cache, reduce, wraps
 from itertools import pairwise
 from types import ModuleType
-from typing import Any, Literal, TypeVar, cast
+from typing import Any, Literal, TypeVar, cast, overload
 
 import cv2
 import numpy as np
 import numpy.typing as npt
 
 from .._core.errors import OptionError
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceArray, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, UInt8Array
 from . import planar
 from .planar import Planar, PlanarFrames, Weights, as_planar, weights_of
 
 Device = str | None  # a torch device name for tensors; None for numpy arrays
-Array = TypeVar("Array", UInt8Array, Float32Array)
+Image = TypeVar("Image", UInt8Array, DeviceImage)
+Floats = TypeVar("Floats", Float32Array, DeviceFloats)
+Array = TypeVar("Array", UInt8Array, Float32Array, DeviceFrames, DeviceFloats, DeviceImage)
 Function = TypeVar("Function", bound=Callable[..., Any])
 Size = tuple[int, int]  # (height, width)
 Mask = npt.NDArray[np.bool_]
@@ -54,7 +56,10 @@ def _cuda() -> ModuleType:
 
 
 def _on_all_devices(function: Function) -> Function:
-    """For tensors and planar frames, call the function of the same name in `cuda` or `planar` instead."""
+    """For tensors and planar frames, call the function of the same name in `cuda` or `planar` instead.
+
+    The decorated function therefore gets numpy arrays only: `np.asarray` in its body just narrows the type.
+    """
     name = function.__name__
     of_planar = getattr(planar, name, None)
 
@@ -75,29 +80,51 @@ def device_of(array: Any) -> Device:
     return None if isinstance(array, np.ndarray | Planar | PlanarFrames) else str(array.device)
 
 
-def to_device(array: Array, device: Device) -> Array:
+@overload
+def to_device(array: DeviceFloats, device: Device) -> DeviceFloats: ...
+@overload
+def to_device(array: DeviceImage, device: Device) -> DeviceFrames: ...
+def to_device(array: DeviceArray[Any], device: Device) -> DeviceArray[Any]:
     """Move an array to a device, without a copy if it is there already. `Planar` frames are converted to RGB."""
-    if isinstance(array, Planar | PlanarFrames):
-        array = array.rgb
-    if device is not None:
-        return cast(Array, _cuda().to_device(array, device))
-    return array if device_of(array) is None else cast(Any, array).cpu().numpy()
+    if device is None:
+        return to_host(array)
+    return _cuda().to_device(array.rgb if isinstance(array, Planar | PlanarFrames) else array, device)
 
 
-def to_host(array: Array) -> Array:
+def beside(values: Float32Array, other: Floats) -> Floats:
+    """Move float32 values to the device of another array."""
+    moved: Any = to_device(values, device_of(other))
+    return moved
+
+
+@overload
+def to_host(array: DeviceFloats) -> Float32Array: ...
+@overload
+def to_host(array: DeviceImage) -> UInt8Array: ...
+def to_host(array: Any) -> npt.NDArray[Any]:
     """Convert to a numpy array. For a tensor on a GPU, this waits for all previous operations."""
-    return to_device(array, None)
+    if isinstance(array, Planar | PlanarFrames):
+        return array.rgb
+    return array if isinstance(array, np.ndarray) else array.cpu().numpy()
 
 
-def zeros(shape: tuple[int, ...], *, device: Device = None) -> Float32Array:
+@overload
+def zeros(shape: tuple[int, ...]) -> Float32Array: ...
+@overload
+def zeros(shape: tuple[int, ...], *, device: Device) -> DeviceFloats: ...
+def zeros(shape: tuple[int, ...], *, device: Device = None) -> DeviceFloats:
     """An array of float32 zeros."""
     return np.zeros(shape, np.float32) if device is None else _cuda().zeros(shape, device)
 
 
-def pixel_grid(height: int, width: int, *, device: Device = None) -> Float32Array:
+@overload
+def pixel_grid(height: int, width: int) -> Float32Array: ...
+@overload
+def pixel_grid(height: int, width: int, *, device: Device) -> DeviceFloats: ...
+def pixel_grid(height: int, width: int, *, device: Device = None) -> DeviceFloats:
     """(height, width, 2) float32: the coordinates (x, y) of each pixel."""
     if device is not None:
-        return cast(Float32Array, _cuda().pixel_grid(height, width, device))
+        return _cuda().pixel_grid(height, width, device)
     grid = np.empty((height, width, 2), np.float32)
     grid[..., 0], grid[..., 1] = np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)[:, None]
     return grid
@@ -120,10 +147,18 @@ def single_threaded() -> Iterator[None]:
             cv2.setNumThreads(_threads_before.pop())
 
 
+@overload
+def stack(arrays: Sequence[Float32Array]) -> Float32Array: ...
+@overload
+def stack(arrays: Sequence[UInt8Array]) -> UInt8Array: ...
+@overload
+def stack(arrays: Sequence[DeviceFloats]) -> DeviceFloats: ...
+@overload
+def stack(arrays: Sequence[DeviceImage]) -> DeviceFrames: ...
 @_on_all_devices
-def stack(arrays: Sequence[Array]) -> Array:
+def stack(arrays: Sequence[Any]) -> DeviceArray[Any]:
     """Stack arrays of one shape along a new first axis; a single one is not copied."""
-    return cast(Array, arrays[0][None] if len(arrays) == 1 else np.stack(arrays))
+    return arrays[0][None] if len(arrays) == 1 else np.stack(arrays)
 
 
 @_on_all_devices
@@ -135,53 +170,61 @@ def mirror(frames: Array) -> Array:
 @_on_all_devices
 def turn(frames: Array, quarters: int) -> Array:
     """Rotate (T, h, w, ...) clockwise by quarter turns; negative numbers rotate anticlockwise."""
-    return cast(Array, np.ascontiguousarray(np.rot90(frames, -quarters, (1, 2))))
+    return cast(Array, np.ascontiguousarray(np.rot90(np.asarray(frames), -quarters, (1, 2))))
 
 
+@overload
+def as_float32(values: npt.NDArray[Any]) -> Float32Array: ...
+@overload
+def as_float32(values: DeviceArray[Any]) -> DeviceFloats: ...
 @_on_all_devices
-def as_float32(values: npt.NDArray[Any]) -> Float32Array:
+def as_float32(values: Any) -> DeviceFloats:
     """Convert to float32."""
     return values.astype(np.float32)
 
 
+@overload
+def as_uint8(values: Float32Array) -> UInt8Array: ...
+@overload
+def as_uint8(values: DeviceFloats) -> DeviceImage: ...
 @_on_all_devices
-def as_uint8(values: Float32Array) -> UInt8Array:
+def as_uint8(values: Any) -> DeviceImage:
     """Round and clip to 0–255."""
-    return cast(UInt8Array, np.clip(values + np.float32(0.5), 0, 255).astype(np.uint8))
+    return np.clip(values + np.float32(0.5), 0, 255).astype(np.uint8)
 
 
 @_on_all_devices
-def greatest(maps: Sequence[Float32Array]) -> Float32Array:
+def greatest(maps: Sequence[Floats]) -> Floats:
     """Elementwise maximum of several arrays of one shape."""
-    return reduce(np.maximum, maps)
+    return reduce(np.maximum, map(np.asarray, maps))
 
 
 @_on_all_devices
-def grey(frame: UInt8Array) -> UInt8Array:
+def grey(frame: Image) -> Image:
     """Convert (H, W, 3) RGB to (H, W) luma."""
-    return cast(UInt8Array, cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY))
+    return cast(Image, cv2.cvtColor(np.asarray(frame), cv2.COLOR_RGB2GRAY))
 
 
 @_on_all_devices
-def recoloured(image: UInt8Array, table: UInt8Array) -> UInt8Array:
+def recoloured(image: Image, table: Image) -> Image:
     """Map each channel of (H, W, 3) by its column of a table (256, 3)."""
-    return cast(UInt8Array, cv2.LUT(image, table[None]))
+    return cast(Image, cv2.LUT(np.asarray(image), table[None]))
 
 
 @_on_all_devices
-def resize_image(image: UInt8Array, size: Size) -> UInt8Array:
+def resize_image(image: Image, size: Size) -> Image:
     """Resize (H, W, 3) or (H, W) uint8 to (height, width): area average when shrinking, bilinear otherwise."""
     height, width = size
     # Area averaging is fast for integer factors; otherwise it is cheaper to halve first and interpolate the rest.
     while image.shape[0] >= 2 * height and image.shape[1] >= 2 * width:
         half = (image.shape[1] // 2, image.shape[0] // 2)
-        image = cast(UInt8Array, cv2.resize(image, half, interpolation=cv2.INTER_AREA))
+        image = cast(Image, cv2.resize(np.asarray(image), half, interpolation=cv2.INTER_AREA))
     if image.shape[:2] == (height, width):
         return image
-    return cast(UInt8Array, cv2.resize(image, (width, height), interpolation=cv2.INTER_LINEAR))
+    return cast(Image, cv2.resize(np.asarray(image), (width, height), interpolation=cv2.INTER_LINEAR))
 
 
-def resize_grey(frame: UInt8Array | Planar, size: Size) -> UInt8Array:
+def resize_grey(frame: DeviceImage, size: Size) -> DeviceImage:
     """Resize (H, W, 3) RGB to luma (height, width). Planar frames need no conversion for that."""
     return planar.resize_grey(frame, size) if isinstance(frame, Planar) else grey(resize_image(frame, size))
 
@@ -197,65 +240,65 @@ def lanczos_weights(length: int, target: int) -> Float32Array:
 
 
 @_on_all_devices
-def resize_lanczos(image: UInt8Array, size: Size) -> UInt8Array:
+def resize_lanczos(image: Image, size: Size) -> Image:
     """Resize (H, W, 3) uint8 to (height, width) by Lanczos resampling as in Pillow: rows first, rounded in between."""
     vertical, horizontal = (lanczos_weights(*pair) for pair in zip(image.shape, size, strict=False))
-    across = np.einsum("xw,hwc->hxc", horizontal, image.astype(np.float32), optimize=True)
+    across = np.einsum("xw,hwc->hxc", horizontal, np.asarray(image, np.float32), optimize=True)
     across = np.clip(np.floor(across + 0.5), 0, 255)
     down = np.einsum("yh,hxc->yxc", vertical, across, optimize=True)
-    return cast(UInt8Array, np.clip(np.floor(down + 0.5), 0, 255).astype(np.uint8))
+    return cast(Image, np.clip(np.floor(down + 0.5), 0, 255).astype(np.uint8))
 
 
 @_on_all_devices
-def enlarge(around: UInt8Array, small: UInt8Array, factor: int, top: int, left: int) -> UInt8Array:
+def enlarge(around: Image, small: Image, factor: int, top: int, left: int) -> Image:
     """Upscale an image by an integer factor, and paste it into a copy of `around` (H, W, 3) at this row and column.
 
     Parts outside the image are cropped.
     """
     large = resize_image(small, (small.shape[0] * factor, small.shape[1] * factor))
-    enlarged = around.copy()
+    enlarged = np.asarray(around).copy()
     place = enlarged[top : top + large.shape[0], left : left + large.shape[1]]
     place[:] = large[: place.shape[0], : place.shape[1]]
     return enlarged
 
 
 @_on_all_devices
-def resize_map(values: Float32Array, size: Size) -> Float32Array:
+def resize_map(values: Floats, size: Size) -> Floats:
     """Resize (h, w) or (h, w, C) float32 to (height, width), bilinear, with aligned pixel centres."""
     if values.shape[:2] == size:
         return values
-    return cast(Float32Array, cv2.resize(values, size[::-1], interpolation=cv2.INTER_LINEAR))
+    return cast(Floats, cv2.resize(np.asarray(values), size[::-1], interpolation=cv2.INTER_LINEAR))
 
 
 @_on_all_devices
-def resize_flow(flow: Float32Array, size: Size) -> Float32Array:
+def resize_flow(flow: Floats, size: Size) -> Floats:
     """Resample flow to another grid, with x and y scaled separately to pixels of the new grid."""
     height, width = flow.shape[:2]
     if (height, width) == size:
         return flow
     scale = np.full((size[1], 2), (size[1] / width, size[0] / height), np.float32)  # whole rows multiply faster
     method = cv2.INTER_AREA if size[0] < height and size[1] < width else cv2.INTER_LINEAR
-    return cast(Float32Array, cv2.resize(flow, size[::-1], interpolation=method) * scale)
+    return cast(Floats, cv2.resize(np.asarray(flow), size[::-1], interpolation=method) * scale)
 
 
 @_on_all_devices
-def sample(image: Float32Array, points: Float32Array, *, border: Border = "replicate") -> Float32Array:
+def sample(image: Floats, points: DeviceFloats, *, border: Border = "replicate") -> Floats:
     """Sample (h, w) or (h, w, C) float32 at points (H, W, 2), bilinear; exact at integer points."""
     return _remapped(image, points, border, cv2.INTER_LINEAR)
 
 
 @_on_all_devices
-def sample_image(image: UInt8Array, points: Float32Array, *, border: Border, nearest: bool = False) -> UInt8Array:
+def sample_image(image: Image, points: DeviceFloats, *, border: Border, nearest: bool = False) -> Image:
     """Sample (h, w, 3) uint8 at points (H, W, 2), bilinear or nearest neighbour."""
     return _remapped(image, points, border, cv2.INTER_NEAREST if nearest else cv2.INTER_LINEAR)
 
 
-def _remapped(image: Array, points: Float32Array, border: Border, method: int) -> Array:
+def _remapped(image: Array, points: DeviceFloats, border: Border, method: int) -> Array:
     remap: Any = cv2.remap  # OpenCV's type stubs do not allow None for the second map
     return cast(Array, remap(image, points, None, method, borderMode=_BORDERS[border]))
 
 
-def warp(image: Float32Array, flow: Float32Array, *, border: Border = "replicate") -> Float32Array:
+def warp(image: Floats, flow: DeviceFloats, *, border: Border = "replicate") -> Floats:
     """Backward warp: result[p] = image[p + flow[p]]. Zero flow is the identity, bit for bit."""
     height, width = flow.shape[:2]
     if image.shape[:2] != (height, width):
@@ -264,9 +307,9 @@ def warp(image: Float32Array, flow: Float32Array, *, border: Border = "replicate
 
 
 @_on_all_devices
-def dilate(values: Float32Array, radius: float) -> Float32Array:
+def dilate(values: Floats, radius: float) -> Floats:
     """Dilate (h, w) by a disc: the maximum within `radius` pixels of each pixel."""
-    return cast(Float32Array, cv2.dilate(values, _disc(radius))) if radius > 0 else values
+    return cast(Floats, cv2.dilate(np.asarray(values), _disc(radius))) if radius > 0 else values
 
 
 @lru_cache(maxsize=64)
@@ -283,18 +326,22 @@ def smooth(values: Array, sigma: float, width: int = 0) -> Array:
 
     width: truncate the filter to this odd number of pixels; 0 for as many as it needs. For numpy arrays only.
     """
-    return cast(Array, cv2.GaussianBlur(values, (width, width), sigma, borderType=cv2.BORDER_REPLICATE))
+    return cast(Array, cv2.GaussianBlur(np.asarray(values), (width, width), sigma, borderType=cv2.BORDER_REPLICATE))
 
 
 @_on_all_devices
-def mix(first: UInt8Array, first_weight: float, second: UInt8Array, second_weight: float, offset: float) -> UInt8Array:
+def mix(first: Image, first_weight: float, second: Image, second_weight: float, offset: float) -> Image:
     """first * first_weight + second * second_weight + offset, rounded and clipped to 0–255."""
-    return cast(UInt8Array, cv2.addWeighted(first, first_weight, second, second_weight, offset))
+    return cast(Image, cv2.addWeighted(np.asarray(first), first_weight, np.asarray(second), second_weight, offset))
 
 
 @_on_all_devices
-def blend(image: UInt8Array, filling: UInt8Array, opacity: Float32Array) -> UInt8Array:
+def blend(image: Image, filling: Image, opacity: DeviceFloats) -> Image:
     """Eq. 5, O = I + S (N - I), rounded; bit-exact where S is 0 (the image) and 1 (the filling)."""
+    return _blended(np.asarray(image), np.asarray(filling), np.asarray(opacity))
+
+
+def _blended(image: UInt8Array, filling: UInt8Array, opacity: Float32Array) -> UInt8Array:
     blended = image.copy()
     full = opacity >= 1
     cv2.copyTo(filling, full.view(np.uint8), blended)

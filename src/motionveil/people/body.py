@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import Float32Array, Part, Person, UInt8Array
+from .._core.types import DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..ops import Mask
 
 JOINTS = 33  # see `Person`
@@ -176,7 +176,7 @@ def fraction_within(outline: Float32Array, others: Sequence[Float32Array], size:
     return float((this & those).sum()) / max(1, int(this.sum()))
 
 
-def box_of(joints: Float32Array, image: UInt8Array | None = None) -> Float32Array:
+def box_of(joints: Float32Array, image: DeviceImage | None = None) -> Float32Array:
     """The bounding box (x0, y0, x1, y1) of a person with these joints, clipped to `image` if it is given."""
     places = joints[:JOINTS, :2]
     room = 0.2 * torso_of(joints)

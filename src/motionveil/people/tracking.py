@@ -7,13 +7,13 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cached_property
 from itertools import combinations
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from .. import ops
 from .._core.concurrency import share_of_cores
-from .._core.types import Float32Array, Person, UInt8Array
+from .._core.types import DeviceImage, Float32Array, Person, UInt8Array
 from ..detection.frames import Frame
 from ..detection.people import Body, PersonDetector, PoseEstimator, Square, non_maximum_suppression, overlap
 from .body import (
@@ -63,7 +63,7 @@ _LEARNING_RATE = 0.1  # weight of the latest colours in the running average
 _SWITCH_MARGIN = 15.0  # by how much colours must match better after a switch of numbers, in levels of 255
 _UNKNOWN_DIFFERENCE = 40.0  # difference that is assumed for people without known colours
 
-Detector = Callable[[UInt8Array], Float32Array]
+Detector = Callable[[Any], Float32Array]
 """Detects people, see `PersonDetector`."""
 Pose = Callable[..., Body]
 """Estimates the pose of one person, see `PoseEstimator`."""
@@ -77,7 +77,7 @@ class PeopleNetworks:
     def __init__(self, detector: Detector | None, pose: Pose | None, second: Detector | None, *, still: bool) -> None:
         self._custom, self._pose, self.second, self._still = detector, pose, second, still
 
-    def detect(self, frame: UInt8Array, *, small: bool) -> Float32Array:
+    def detect(self, frame: DeviceImage, *, small: bool) -> Float32Array:
         """Detect whole people: boxes (n, 5), also with very low scores.
 
         small: detect small people too, which takes five times as long.

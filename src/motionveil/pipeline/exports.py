@@ -18,7 +18,7 @@ import numpy as np
 from .. import drawing, ops
 from .._core.atomic_files import move_into_place, read_small_text, temporary_path
 from .._core.errors import InputError, OptionError, OutputError
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceFrames, Float32Array, UInt8Array
 from ..detection.features import FeatureExtractor
 from ..detection.templates import Template, TemplateLibrary, background, matched, saliency_maps
 from ..flow import DISFlow, FlowEstimator, with_motion
@@ -151,14 +151,14 @@ def write_export(
             for clip, filling in run.stages(_steps(run, method, flow if "flow" in export.what else None)):
                 if networks.preset.coverage.match_first and extractor is not None and not run.done:
                     templates = matched(templates, extractor(clip.frames[:1]))
-                for index, frame in enumerate(clip.frames):
+                for index, frame in enumerate(ops.to_host(clip.frames)):
                     number, images, flows = clip.start + index, dict[str, UInt8Array](), clip.flow_to_previous
                     if flows is not None and flows[index] is None:
                         without_flow.append(number)
                     if flows is not None and "flow" in export.what:
                         motion = ops.zeros((*frame.shape[:2], 2))
                         if (known := flows[index]) is not None:
-                            motion = ops.resize_flow(known, frame.shape[:2])
+                            motion = ops.resize_flow(ops.to_host(known), frame.shape[:2])
                         path = results.path("flow", number, f".{export.flow_format}")
                         path.parent.mkdir(exist_ok=True)
                         if export.flow_format == "flo":
@@ -180,7 +180,9 @@ def write_export(
     return results.target
 
 
-def _steps(run: Run, method: Selective | None, flow: FlowEstimator | None) -> Iterator[tuple[Clip, UInt8Array | None]]:
+def _steps(
+    run: Run, method: Selective | None, flow: FlowEstimator | None
+) -> Iterator[tuple[Clip, DeviceFrames | None]]:
     """Yield clips and their fillings. Without a method, there is no filling, and only flow is computed, if needed."""
     if method is not None:
         for explained in method.explain(run.reader, stage=run.stages):
@@ -254,7 +256,7 @@ def write_saliency(
                 if match_first and not run.done:
                     templates = matched(templates, extractor(clip.frames[:1]))
                 overlays = []
-                for index, frame in enumerate(clip.frames):
+                for index, frame in enumerate(ops.to_host(clip.frames)):
                     maps = saliency_maps(frame, templates, extractor)
                     begins = begins or [background(values) for values in maps]
                     named = list(zip((template.name for template in templates), maps, begins, strict=True))

@@ -12,7 +12,7 @@ import numpy as np
 
 from .. import drawing, ops
 from .._core.atomic_files import Transaction
-from .._core.types import Float32Array, Person, UInt8Array
+from .._core.types import DeviceImage, Float32Array, Person, UInt8Array
 from ..flow import FlowEstimator, with_motion
 from ..people import People, box_of
 from ..regions import Encounters
@@ -147,7 +147,7 @@ def sheet_of(people: Sequence[Appearance]) -> UInt8Array:
 class Cuts(FlowEstimator):
     """A flow estimator that returns zero flow, for tracking of people, which only needs scene cuts."""
 
-    def prepare(self, frame: UInt8Array) -> None:
+    def prepare(self, frame: DeviceImage) -> None:
         """Return nothing, as frames are not used."""
 
     def between(self, source: None, target: None) -> Float32Array:
@@ -156,7 +156,7 @@ class Cuts(FlowEstimator):
 
 
 def _add(
-    found: dict[int, tuple[float, Appearance]], person: Person, frame: UInt8Array, time: float, *, is_sure: bool
+    found: dict[int, tuple[float, Appearance]], person: Person, frame: DeviceImage, time: float, *, is_sure: bool
 ) -> None:
     """Record a person in a frame. The picture that is kept is the largest in which most joints are visible.
 

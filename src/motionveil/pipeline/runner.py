@@ -226,7 +226,7 @@ def first_frames(
         frames: list[UInt8Array] = []
         step = 1
         for clip in reader:
-            for index, frame in enumerate(clip.frames, clip.start):
+            for index, frame in enumerate(ops.to_host(clip.frames), clip.start):
                 if index % step == 0:
                     frames.append(frame)
                 if len(frames) > 2 * count:

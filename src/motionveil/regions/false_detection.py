@@ -8,7 +8,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Clip, Float32Array, Person
+from .._core.types import Clip, DeviceFloats, Person
 from ..people.body import occupied
 from .people import Pick, check_place, check_times
 from .region import Derived, Region
@@ -45,7 +45,7 @@ class FalseDetection(Derived):
     def __repr__(self) -> str:
         return f"FalseDetection({self.parts[0]!r}, {self.pick})"
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
+    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         piece: ops.Mask | None = None
         false_people = set[int]()  # IDs of people detected on the object: the same false positive
@@ -85,7 +85,7 @@ def _piece_at(found: ops.Mask, pick: Pick, cell: float) -> ops.Mask:
     return np.asarray(pieces == number)
 
 
-def _propagated(piece: ops.Mask, found: ops.Mask, flow: Float32Array) -> ops.Mask | None:
+def _propagated(piece: ops.Mask, found: ops.Mask, flow: DeviceFloats) -> ops.Mask | None:
     """The same component in the next frame; None if it is lost, or its area changes too much."""
     _, pieces = ops.pieces(found)
     flow = ops.to_host(ops.resize_flow(flow, (piece.shape[0], piece.shape[1])))

@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceFloats, Float32Array, UInt8Array
 from ..detection.templates import Cells
 from ..ops import Mask
 
@@ -78,12 +78,12 @@ class Detections(NamedTuple):
         usual: (h, w), 1 where the normal resolution suffices for a detection; None if no other resolution was used.
     """
 
-    opacity: Float32Array
-    saliency: Float32Array
+    opacity: DeviceFloats
+    saliency: Any  # on the host, except for plain coverage, where nobody is followed
     people: Labels
     heads: Labels
     cells: Cells
-    parts: Float32Array
+    parts: DeviceFloats
     usual: Labels | None = None
 
 
@@ -210,8 +210,8 @@ class PendingFrame:
     flow, what: see `Clip`. size: (height, width) of the frame.
     """
 
-    opacity: Float32Array
-    flow: Float32Array | None
+    opacity: Any  # `DeviceFloats`, until `Following.advance` moves it to the host; so is the flow
+    flow: Any | None
     pts: Fraction
     cells: Cells
     size: tuple[int, int]
@@ -232,7 +232,7 @@ class Following:
     def advance(
         self,
         last: Detections,
-        points: Float32Array | None,
+        points: DeviceFloats | None,
         key: Detections,
         group: Sequence[PendingFrame],
         before: Sequence[PendingFrame],

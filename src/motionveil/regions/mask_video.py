@@ -11,7 +11,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import InputError, OptionError
-from .._core.types import Clip, Float32Array
+from .._core.types import Clip, DeviceFloats, Float32Array
 from ..video import open_source, source_name
 
 _WHITE, _BLACK = 250, 5  # values beyond these count as 1 and 0, as masks are often compressed lossily
@@ -51,7 +51,7 @@ class MaskVideo:
         # Omit the directory: the repr goes into manifests.
         return f"MaskVideo({source_name(self.path)!r})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         count = 0
         with closing(self._masks()) as masks:
@@ -75,5 +75,5 @@ class MaskVideo:
     def _masks(self) -> Generator[Float32Array]:
         """Yield the masks (h, w), starting at the first one needed."""
         with open_source(self.path) as opened:
-            frames = (_TABLE[frame.max(-1)] for clip in opened for frame in clip.frames)
+            frames = (_TABLE[frame.max(-1)] for clip in opened for frame in ops.to_host(clip.frames))
             yield from repeat(next(frames)) if self._is_picture else islice(frames, self.skip, None)

@@ -12,7 +12,7 @@ import numpy as np
 
 from .. import ops
 from .._core.sections import SECTION
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceImage, Float32Array
 from ..detection.frames import Frame, groups_of, per_clip
 
 _NEW, _KNOWN = 0.5, 0.3  # score thresholds for new and for already tracked objects
@@ -29,7 +29,7 @@ class ObjectDetector(Protocol):
     @property
     def labels(self) -> tuple[str, ...]: ...
 
-    def __call__(self, frame: UInt8Array, /, least: float) -> Float32Array: ...
+    def __call__(self, frame: DeviceImage, /, least: float) -> Float32Array: ...
 
 
 class Objects:
@@ -49,11 +49,11 @@ class Objects:
     def __repr__(self) -> str:
         return f"Objects({', '.join(self.detector.labels)})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip; reads up to a second ahead."""
         return (ops.stack(opacity) for _, opacity in per_clip(clips, self._covered))
 
-    def _covered(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def _covered(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         tracks, waiting, scene = list[_Track](), deque[_Covered](), list[_Covered]()
         for group in groups_of(clips, self.section):
             new = [_Covered(frame, []) for frame in group]
@@ -106,7 +106,7 @@ class _Covered(NamedTuple):
     frame: Frame
     boxes: _Path
 
-    def opacity(self) -> Float32Array:
+    def opacity(self) -> DeviceFloats:
         """(H, W), 1 in each box and its margin."""
         height, width = self.frame.image.shape[:2]
         found = np.zeros((height, width), np.float32)

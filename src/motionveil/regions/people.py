@@ -12,7 +12,7 @@ import numpy as np
 from .. import ops
 from .._core.concurrency import fork
 from .._core.errors import OptionError
-from .._core.types import Clip, Float32Array, Part, Person, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.people import overlap
 from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, torso_of
 from ..people.tracking import clothes_colours, colour_difference
@@ -58,7 +58,7 @@ class Everybody:
     def __repr__(self) -> str:
         return "Everybody()"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         visible: dict[int, tuple[Person, Fraction]] = {}  # by number: the last visible position, and its time
         for clip in clips:
@@ -175,7 +175,7 @@ class KeptPeople(Derived):
         chosen = [*sorted(self.numbers), *(f"{pick.x:g},{pick.y:g}@{pick.time:g}" for pick in self.picks)]
         return f"KeptPeople({chosen}{', others=True' if self.others else ''})"
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
+    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         selection = _Selection(self)
         for clip, heads_of in zip(clips, *opacities, strict=True):
@@ -204,7 +204,7 @@ class _Selection:
         self._confirmed: dict[int, bool] = {}  # by number, see `confirm`
         self._recognition = Recognition()
 
-    def advance(self, frame: UInt8Array, people: Sequence[Person], time: Fraction) -> list[Person]:
+    def advance(self, frame: DeviceImage, people: Sequence[Person], time: Fraction) -> list[Person]:
         """Return the people who stay visible in the next frame (H, W, 3)."""
         size = (frame.shape[0], frame.shape[1])
         for pick in [pick for pick in self._pending if time >= pick.time - _TOLERANCE]:
@@ -280,7 +280,7 @@ class Recognition:
         self._next = Fraction(0)  # time of the next comparison
 
     def advance(
-        self, frame: UInt8Array, people: Sequence[Person], time: Fraction, doubtful: Collection[int]
+        self, frame: DeviceImage, people: Sequence[Person], time: Fraction, doubtful: Collection[int]
     ) -> set[int]:
         """Return the numbers of people who are recognised in the next frame (H, W, 3).
 
@@ -306,7 +306,7 @@ class Recognition:
                 self._since.pop(number, None)
         return {number for number, since in self._since.items() if number in visible and time - since >= _DURATION}
 
-    def _visible_colours(self, frame: UInt8Array, people: Sequence[Person]) -> dict[int, Float32Array]:
+    def _visible_colours(self, frame: DeviceImage, people: Sequence[Person]) -> dict[int, Float32Array]:
         """The `clothes_colours` of all people who are not occluded, by number."""
         scale = min(1.0, _SHORT_SIDE / min(frame.shape[:2]))
         size = max(1, round(frame.shape[0] * scale)), max(1, round(frame.shape[1] * scale))
@@ -403,7 +403,7 @@ def _person_at(pick: Pick, people: Sequence[Person], size: tuple[int, int]) -> P
     return min(candidates, key=lambda person: float(np.linalg.norm(person.joints[TRUNK, :2].mean(0) - pick[:2])))
 
 
-def _visible(people: Sequence[Person], kept: Sequence[Person], heads: Float32Array) -> Float32Array:
+def _visible(people: Sequence[Person], kept: Sequence[Person], heads: DeviceFloats) -> DeviceFloats:
     """Opacity (H, W), 1 on the `kept` people, and 0 on all others. heads: opacity of all heads, (H, W)."""
     size = -(-heads.shape[0] // _CELL), -(-heads.shape[1] // _CELL)
     visible = np.zeros(size, bool)

@@ -15,7 +15,7 @@ import numpy as np
 from .. import ops
 from .._core.concurrency import fork
 from .._core.errors import OptionError
-from .._core.types import Clip, Float32Array, Part, UInt8Array
+from .._core.types import Clip, DeviceFloats, Part, UInt8Array
 from ..detection.templates import things_in
 
 
@@ -30,7 +30,7 @@ class Region(Protocol):
         ```
     """
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity masks (T, H, W) float32 for each clip (with `flow_to_previous`): 0 keeps pixels, 1 replaces them.
 
         May read some frames ahead.
@@ -40,7 +40,7 @@ class Region(Protocol):
 class Seen(NamedTuple):
     """The result of a region for a clip: the values for `Clip.opacity` and `Clip.what`."""
 
-    opacity: Float32Array
+    opacity: DeviceFloats
     what: tuple[UInt8Array | None, ...] | None = None
 
 
@@ -59,7 +59,7 @@ class Things:
     def __repr__(self) -> str:
         return f"Things({self.region!r})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         return self.region.stream(clips)
 
@@ -83,10 +83,10 @@ class Derived(ABC):
         return f"{type(self).__name__}({', '.join(map(repr, self.parts))})"
 
     @abstractmethod
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
+    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Yield the opacity (T, H, W) of each clip. opacities: one iterator per part."""
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip; reads as far ahead as the parts do."""
         return (each.opacity for each in self.see(clips))
 
@@ -94,9 +94,9 @@ class Derived(ABC):
         """Like `stream`, but also yields `Clip.what`, merged from all parts."""
         regions = everything_in(self)
         uses = Counter(id(part) for region in regions if isinstance(region, Derived) for part in region.parts)
-        streams: dict[int, list[Iterator[Float32Array]]] = {}
+        streams: dict[int, list[Iterator[DeviceFloats]]] = {}
         labels = []
-        figure: Iterator[Float32Array | None] = repeat(None)
+        figure: Iterator[DeviceFloats | None] = repeat(None)
         for region, own in zip(reversed(regions), fork(clips, len(regions)), strict=True):
             if isinstance(region, Derived):
                 inputs = [streams[id(part)].pop() for part in region.parts]
@@ -123,7 +123,7 @@ def _merged(first: UInt8Array | None, other: UInt8Array | None) -> UInt8Array | 
     return np.where(first, first, ops.resize_labels(other, (first.shape[0], first.shape[1])))
 
 
-def _limited(figure: Float32Array, what: UInt8Array | None) -> UInt8Array:
+def _limited(figure: DeviceFloats, what: UInt8Array | None) -> UInt8Array:
     """Limit an entry of `Clip.what` to a figure (opacity (H, W)). Unknown cells inside it become `Part.OTHER`."""
     labels = 0 if what is None else ops.resize_labels(what, (figure.shape[0], figure.shape[1]))
     return np.where(ops.to_host(figure) >= 0.5, np.where(labels, labels, Part.OTHER), 0).astype(np.uint8)
@@ -151,12 +151,12 @@ class _Pointwise(Derived):
             raise OptionError(f"{type(self).__name__} needs at least one region")
         self.parts = parts
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
+    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         for _, *maps in zip(clips, *opacities, strict=True):
             yield self._combined(*maps)
 
     @abstractmethod
-    def _combined(self, *maps: Float32Array) -> Float32Array:
+    def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         """Combine the maps of the parts, all (T, H, W) in [0, 1]."""
 
 
@@ -169,7 +169,7 @@ class Union(_Pointwise):
         ```
     """
 
-    def _combined(self, *maps: Float32Array) -> Float32Array:
+    def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         return ops.greatest(maps)
 
 
@@ -182,7 +182,7 @@ class Intersection(_Pointwise):
         ```
     """
 
-    def _combined(self, *maps: Float32Array) -> Float32Array:
+    def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         return 1 - ops.greatest([1 - each for each in maps])
 
 
@@ -198,7 +198,7 @@ class Difference(_Pointwise):
     def __init__(self, region: Region, without: Region) -> None:
         super().__init__(region, without)
 
-    def _combined(self, *maps: Float32Array) -> Float32Array:
+    def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         return maps[0] * (1 - maps[1])
 
 
@@ -214,7 +214,7 @@ class Inverse(_Pointwise):
     def __init__(self, region: Region) -> None:
         super().__init__(region)
 
-    def _combined(self, *maps: Float32Array) -> Float32Array:
+    def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         return 1 - maps[0]
 
 
@@ -238,7 +238,7 @@ class Strength(_Pointwise):
     def __repr__(self) -> str:
         return f"Strength({self.parts[0]!r}, {self.factor:g})"
 
-    def _combined(self, *maps: Float32Array) -> Float32Array:
+    def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         return maps[0] * np.float32(self.factor)
 
 
@@ -258,6 +258,6 @@ class FigureOnGround(Derived):
     def __init__(self, figure: Region) -> None:
         self.parts = (figure,)
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
+    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Yield opacity 1 for each clip."""
         return (0 * opacity + 1 for _, opacity in zip(clips, *opacities, strict=True))

@@ -14,7 +14,7 @@ import numpy as np
 from .. import ops
 from .._core.errors import OptionError
 from .._core.sections import SECTION
-from .._core.types import Clip, Float32Array, Part, Person, Point, UInt8Array
+from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Part, Person, Point, UInt8Array
 from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware, mask_of, pooled
 from ..detection.frames import Between, Frame, Positions, groups_of, per_clip, positions, propagated, small_grey
 from ..detection.templates import (
@@ -198,7 +198,7 @@ class TemplateSaliency:
     def __repr__(self) -> str:
         return f"TemplateSaliency({', '.join(template.name for template in self.templates)})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip; reads `keyframe_every` frames and `look_back` seconds ahead."""
         return (each.opacity for each in self.see(clips))
 
@@ -207,7 +207,7 @@ class TemplateSaliency:
         for _, found in per_clip(clips, self._covered):
             yield Seen(ops.stack([opacity for opacity, _ in found]), tuple(what for _, what in found))
 
-    def _covered(self, clips: Iterable[Clip]) -> Iterator[tuple[Float32Array, UInt8Array | None]]:
+    def _covered(self, clips: Iterable[Clip]) -> Iterator[tuple[DeviceFloats, UInt8Array | None]]:
         """Yield the opacity (H, W) of each frame, and its entry of `Clip.what`."""
         coverage, detector = self.coverage, KeyframeDetector(self)
         following = Following(coverage.hold, coverage.look_back, self.on_doubt)
@@ -239,7 +239,7 @@ class TemplateSaliency:
         for each in waiting:
             yield self._at_full_size(each, ops.device_of(group[-1].image))
 
-    def _at_full_size(self, frame: PendingFrame, device: ops.Device) -> tuple[Float32Array, UInt8Array | None]:
+    def _at_full_size(self, frame: PendingFrame, device: ops.Device) -> tuple[DeviceFloats, UInt8Array | None]:
         opacity, cells = ops.to_device(frame.opacity, device), frame.cells
         if self.coverage.margin:
             # Detected cells are covered completely, and the transition lies outside: behind partial opacity, the
@@ -266,7 +266,7 @@ class KeyframeDetector:
         self._quarters = 0
         self._is_first = True
         self._last: Detections | None = None
-        self._image: Float32Array | None = None
+        self._image: DeviceFloats | None = None
         self._fine_at: Fraction | None = None  # time of the last keyframe at full resolution
         self._swept_at: Fraction | None = None  # and of the last one that was processed like that everywhere
         self._is_complete = False  # whether the last detections are those of such a keyframe
@@ -295,7 +295,7 @@ class KeyframeDetector:
         self._fine_at = frame.pts if fine else self._fine_at
         return self._last
 
-    def _has_changed(self, image: UInt8Array, *, cut: bool) -> bool:
+    def _has_changed(self, image: DeviceImage, *, cut: bool) -> bool:
         """Whether a frame differs from the last one that did, so that slow changes add up."""
         if self._coverage.is_plain:
             return True
@@ -341,7 +341,7 @@ class KeyframeDetector:
         # The detector of people requires upright frames.
         if frame.hints is not None and coverage.sure and self._shows_people and not self._quarters:
             # Agreement can be judged for whole people only. For single parts, it is assumed everywhere.
-            gain = np.full(saliency.shape, _GAIN, np.float32)
+            gain: DeviceFloats = np.full(saliency.shape, _GAIN, np.float32)
             if self._hides_people:
                 combined = ops.to_host(ops.greatest([saliency, _heads_in(parts) * coverage.head_gain]))
                 gain = agreement(combined, ops.to_host(parts), frame.people, frame.hints, size, coverage)
@@ -354,8 +354,8 @@ class KeyframeDetector:
         return found._replace(usual=(resized >= coverage.thresholds[1]).astype(np.int32))
 
     def _run(
-        self, extractor: FeatureExtractor, image: UInt8Array, focus: ops.Mask | None
-    ) -> tuple[Float32Array, Float32Array, Cells]:
+        self, extractor: FeatureExtractor, image: DeviceImage, focus: ops.Mask | None
+    ) -> tuple[DeviceFloats, DeviceFloats, Cells]:
         """Compute the saliency (h, w) of all templates, that of each part (h, w, 7), and the position of the cells."""
         if focus is not None and isinstance(extractor, Focusing):
             grid = extractor.within(image[None], focus)
@@ -374,7 +374,7 @@ class KeyframeDetector:
 
 
 def _propagated_parts(
-    places: Positions, last: Float32Array, key: Float32Array, opacity: Float32Array
+    places: Positions, last: DeviceFloats, key: DeviceFloats, opacity: DeviceFloats
 ) -> Iterator[UInt8Array]:
     """Yield the `Part` with the highest saliency in each cell, (h, w) uint8, for each frame of a group.
 
@@ -417,19 +417,19 @@ def _distant(mask: ops.Mask) -> ops.Mask:
     return np.asarray(mask & (in_row.sum(0) < _FAR * len(mask))[numbers])
 
 
-def _heads_in(parts: Float32Array) -> Float32Array:
+def _heads_in(parts: DeviceFloats) -> Any:
     """The saliency of heads (h, w), given that of each part, (h, w, 7)."""
     return ops.greatest([parts[..., Part.HAIR - 1], parts[..., Part.FACE - 1]])
 
 
-def _coarser(values: Float32Array, shape: tuple[int, int]) -> Float32Array:
+def _coarser(values: ops.Floats, shape: tuple[int, int]) -> ops.Floats:
     """Resize a map to a coarser grid. Preserves small maxima."""
     reach = 0.5 * values.shape[0] / shape[0]
     return ops.resize_map(ops.dilate(values, reach) if reach > 0.75 else values, shape)
 
 
 def detections(
-    saliency: Float32Array, parts: Float32Array, cells: Cells, size: tuple[int, int], coverage: Coverage
+    saliency: DeviceFloats, parts: DeviceFloats, cells: Cells, size: tuple[int, int], coverage: Coverage
 ) -> Detections:
     """Compute the opacity and pieces of one frame.
 
@@ -473,7 +473,7 @@ def detections(
     return Detections(opacity, values, people, sure_pieces(where_heads, certain), cells, parts)
 
 
-def opacity_curve(saliency: Float32Array, begin: float, full: float) -> Float32Array:
+def opacity_curve(saliency: ops.Floats, begin: float, full: float) -> ops.Floats:
     """Map saliency to opacity: 0 up to `begin`, rising linearly to exactly 1 at `full`. (0, 1) is the identity."""
     return ((saliency - begin) / (full - begin)).clip(0, 1)
 
@@ -566,7 +566,7 @@ class Orientation:
         self._began = Fraction(0)
         self._next: Fraction | None = None
 
-    def __call__(self, image: UInt8Array, pts: Fraction, *, cut: bool) -> int:
+    def __call__(self, image: DeviceImage, pts: Fraction, *, cut: bool) -> int:
         """Return the clockwise quarter turns (0 to 3) after which people in a frame (H, W, 3) are upright.
 
         The result 0 applies until the next cut. Otherwise the orientation is checked again when the scene has lasted
@@ -587,7 +587,7 @@ class Orientation:
         return self._quarters
 
 
-def described(extractor: FeatureExtractor, frames: UInt8Array, quarters: int) -> DescriptorGrid:
+def described(extractor: FeatureExtractor, frames: DeviceFrames, quarters: int) -> DescriptorGrid:
     """Compute descriptors of frames (T, H, W, 3), which are rotated clockwise by `quarters` for the extractor."""
     if not quarters:
         return extractor(frames)

@@ -24,7 +24,7 @@ from av.video.stream import VideoStream
 
 from .._core.concurrency import interrupts, thread_limit
 from .._core.errors import InputError, OptionError, SourceWarning, TruncatedError, TruncationWarning
-from .._core.types import UInt8Array, VideoInfo
+from .._core.types import DeviceImage, VideoInfo
 from .bitstreams import DisplayOrientation, coded_size, has_alpha_layer, is_truncated
 from .colour import RgbConverter, colours_of, has_alpha, has_unsupported_colours, to_deep, weights_of
 from .files import Location, encrypted_message, is_scrambled, is_video, open_container, side_data, video_stream
@@ -143,7 +143,7 @@ class StreamSource(Source):
         with closing(Decoder(changed)) as decoder:
             return decoder.frame_rate == other
 
-    def _frames(self) -> Iterator[tuple[UInt8Array, Fraction]]:
+    def _frames(self) -> Iterator[tuple[DeviceImage, Fraction]]:
         decoder, frames = self._begin()
         with closing(decoder):
             clock, convert, shortfall = decoder.clock(), RgbConverter(), None
@@ -173,7 +173,7 @@ class StreamSource(Source):
             if last is not None and not self._cancelled:
                 self._report(decoder, last[1], damage, shapes, shortfall)
 
-    def _picture(self, decoder: Decoder, convert: RgbConverter, frame: av.VideoFrame) -> UInt8Array:
+    def _picture(self, decoder: Decoder, convert: RgbConverter, frame: av.VideoFrame) -> DeviceImage:
         """Convert a frame: upright, and in the size of the first one."""
         (transpose, flip_x, flip_y), size, aspect = _geometry(decoder, frame)
         is_usual = size == self._size and aspect == self._aspect
@@ -181,7 +181,7 @@ class StreamSource(Source):
         if self._planar is not None and is_usual and is_whole and size == (self.info.width, self.info.height):
             stored = convert.planar(frame)
             if stored is not None:
-                return cast("UInt8Array", stored)
+                return stored
         deep, wanted = None, self.info.colours if self.options.full_depth else None
         own = None if wanted is None else colours_of(frame)
         if wanted and own and (own.primaries, own.transfer) == (wanted.primaries, wanted.transfer):

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 import av
 
+from .. import ops
 from .._core.errors import InputError, OptionError
 from .._core.types import UInt8Array, VideoInfo
 from .decoder import StreamSource
@@ -191,7 +192,7 @@ class Video:
     def __iter__(self) -> Iterator[UInt8Array]:
         """Iterate over all frames, (H, W, 3) uint8 RGB."""
         for clip in self._source:
-            yield from clip.frames
+            yield from ops.to_host(clip.frames)
 
     def __len__(self) -> int:
         if self._count is None:

@@ -11,7 +11,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import InputError, NoFramesError, OptionError
-from .._core.types import Clip, UInt8Array, UInt16Array, VideoInfo
+from .._core.types import Clip, DeviceImage, UInt8Array, UInt16Array, VideoInfo
 
 Pixels = TypeVar("Pixels", UInt8Array, UInt16Array)
 
@@ -124,7 +124,7 @@ class Source(ABC):
         return False
 
     @abstractmethod
-    def _frames(self) -> Iterator[tuple[UInt8Array, Fraction]]:
+    def _frames(self) -> Iterator[tuple[DeviceImage, Fraction]]:
         """Yield the upright frames of the window, (H, W, 3) RGB or planar in the original size, with their times."""
 
     def cancel(self) -> None:  # noqa: B027 - most sources never block
@@ -143,9 +143,10 @@ class Source(ABC):
         """
         size, start = (self.info.width, self.info.height), 0
         length = self.options.clip_length or max(1, min(8, _CLIP_BYTES // (3 * size[0] * size[1])))
-        batch: list[tuple[UInt8Array, Fraction, UInt16Array | None]] = []
+        batch: list[tuple[DeviceImage, Fraction, UInt16Array | None]] = []
         for frame, time in self._frames():
-            frame = resized(frame, size)
+            if isinstance(frame, np.ndarray):  # planar frames have the right size already
+                frame = resized(frame, size)
             frame = frame if self._planar is None else ops.as_planar(frame, self._planar)
             batch.append((frame, time, None if self._deep is None else resized(self._deep, size)))
             if len(batch) == length:
@@ -156,7 +157,7 @@ class Source(ABC):
         elif not start:
             raise self._no_frames()
 
-    def _clip(self, start: int, batch: list[tuple[UInt8Array, Fraction, UInt16Array | None]]) -> Clip:
+    def _clip(self, start: int, batch: list[tuple[DeviceImage, Fraction, UInt16Array | None]]) -> Clip:
         frames, times, deep = zip(*batch, strict=True)
         if deep[0] is not None:
             self.set_aside[start] = np.stack(deep)

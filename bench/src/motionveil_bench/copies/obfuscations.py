@@ -14,6 +14,7 @@ from motionveil import (
     PRESETS,
     WEIGHTS,
     Clip,
+    DeviceImage,
     Filler,
     FlowEstimator,
     Inverse,
@@ -83,7 +84,7 @@ class Throughout:
 class _Still(FlowEstimator):
     """Reports no motion."""
 
-    def prepare(self, frame: UInt8Array) -> None:
+    def prepare(self, frame: DeviceImage) -> None:
         return None
 
     def between(self, source: None, target: None) -> Float32Array:

@@ -164,4 +164,4 @@ def _flow(clip: Clip, index: int) -> UInt8Array:
     if flow is None:
         return np.full((height, width, 3), 255, np.uint8)
     # Colours saturate at a motion of 2% of the height per frame.
-    return drawing.flow_colours(ops.resize_flow(flow, (height, width)), largest=max(0.5, 0.02 * height))
+    return drawing.flow_colours(ops.resize_flow(ops.to_host(flow), (height, width)), largest=max(0.5, 0.02 * height))

@@ -106,7 +106,7 @@ def flow_sheet(videos: Videos, estimator: mv.FlowEstimator) -> Sheet:
     height, width = first.shape[1:3]
 
     def flow_at(video: UInt8Array, index: int) -> Float32Array:
-        return ops.resize_flow(estimator(video[index], video[index - 1]), (height, width))
+        return ops.resize_flow(ops.to_host(estimator(video[index], video[index - 1])), (height, width))
 
     places = {round(place) for place in np.linspace(1, len(first) - 1, 12)}
     speeds = {place: np.hypot(*np.moveaxis(flow_at(first, place), -1, 0)) for place in sorted(places)}

@@ -13,7 +13,7 @@ import numpy as np
 import platformdirs
 
 from ..._core.errors import DependencyError, OptionError, WeightsError
-from ..._core.types import Float32Array
+from ..._core.types import DeviceFloats, Float32Array
 
 Shapes = tuple[tuple[int, ...], ...]  # input shapes, without the batch axis
 Examples = Callable[[Shapes], Sequence[Any]]  # returns one batch per input
@@ -35,7 +35,7 @@ class InferenceNetwork(Protocol):
     device: str  # torch device name, such as "cpu"
     digest: str  # hash of the weights and everything else that defines the network
 
-    def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
+    def __call__(self, *inputs: Any) -> tuple[DeviceFloats, ...]:
         """Run on a batch of arrays or tensors. Results are on the first input's device."""
         ...
 

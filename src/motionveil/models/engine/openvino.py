@@ -23,7 +23,7 @@ from ... import ops
 from ..._core.atomic_files import remove, temporary_path
 from ..._core.concurrency import thread_limit
 from ..._core.errors import OptionError, WeightsError
-from ..._core.types import Float32Array
+from ..._core.types import DeviceFloats, Float32Array
 from . import Examples, FileSource, ModuleSource, cache_folder, require_torch
 
 Inputs = tuple[tuple[tuple[int, ...], str], ...]  # per input: shape without the batch axis (or none), and dtype
@@ -85,7 +85,7 @@ class OpenVINONetwork:
         if isinstance(source, FileSource) and not any(cache_folder().glob(f"{self._entry}-*")):
             self._read_file(source)
 
-    def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
+    def __call__(self, *inputs: Any) -> tuple[DeviceFloats, ...]:
         """Run on arrays or tensors (T, ...), one item at a time; returns the same kind, float32."""
         arrays = [np.ascontiguousarray(ops.to_host(array)) for array in inputs]
         shapes = [() if self._is_dynamic else array.shape[1:] for array in arrays]

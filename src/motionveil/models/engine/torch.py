@@ -8,7 +8,7 @@ import torch
 
 from ... import ops
 from ..._core.errors import OptionError
-from ..._core.types import Float32Array
+from ..._core.types import DeviceFloats
 from . import Examples, ModuleSource, Shapes
 
 _MAX_SHAPES = 4  # number of input shapes for which a network is kept
@@ -37,7 +37,7 @@ class TorchNetwork:
         module = self._source.build(shapes).to(self.device)
         return torch.compile(module) if self.compiled else module
 
-    def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
+    def __call__(self, *inputs: Any) -> tuple[DeviceFloats, ...]:
         """Run on arrays or tensors (T, ...); returns the same kind, float32."""
         with self._lock:
             module = self._module(tuple(tuple(array.shape[1:]) for array in inputs))
