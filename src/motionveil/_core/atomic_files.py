@@ -36,7 +36,7 @@ def _try_lock(descriptor: int) -> bool | None:
 
 
 def is_same(descriptor: int, path: Path) -> bool:
-    """Whether an open file or folder is the one at this path."""
+    """Whether this path still refers to an open file or folder."""
     try:
         return os.path.samestat(os.fstat(descriptor), path.stat())
     except OSError:

@@ -313,7 +313,7 @@ def _reidentify(
     *,
     is_seeded: bool,
 ) -> dict[str, Any]:
-    """Run re-identification on the frames that attacks recovered. is_seeded: whether anybody may know the seed."""
+    """Run re-identification on the frames that attacks recovered. is_seeded: whether the seed may be known."""
     shown = recoveries["none"].moments
     if not shown:
         return {"not_run": "nothing was replaced completely, so nobody was hidden"}
@@ -322,7 +322,7 @@ def _reidentify(
     found = {
         name: [ops.resize_image(frame, (height, width)) for moments in recovery.moments for frame in moments.recovered]
         for name, recovery in recoveries.items()
-        # Attacks that run the method again skip late frames. If the seed is secret, they are unrealistic:
+        # Attacks that rerun the method skip late frames. If the seed is secret, they are unrealistic:
         # they recover outlines, and count only if they recover the core as well.
         if [moments.indices for moments in recovery.moments] == [moments.indices for moments in shown]
         and (is_seeded or name not in ("known_seed", "known_noise") or recovery.gain > MAX_GAIN)

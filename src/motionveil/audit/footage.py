@@ -226,7 +226,7 @@ class Excerpt:
 
 
 class ExcerptChooser:
-    """Selects `count` excerpts of `length` frames while a video is read: those in which most is replaced.
+    """Selects `count` excerpts of `length` frames while a video is read: those with the largest replaced area.
 
     Given `expected`, the approximate frame count, excerpts are spread across the video. The core of an
     excerpt is the interior of the altered area that shows people. If it hardly shows any, because other things are

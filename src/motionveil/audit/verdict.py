@@ -15,7 +15,7 @@ _MAX_LEARNED_GAIN = 3.0  # for trained networks: two baselines differ by up to 2
 _LEAK = 3.0  # minimum gain in dB that reveals identity; twice as much for trained networks
 _MIN_WORST = 0.5  # minimum fraction that must be covered in each frame: one frame is enough to recognise a person
 _MAX_P_VALUE = 0.1  # significance level for a recognition, see `Gallery.recognise`
-_CHANCE_P_VALUE = 0.19  # p-values from here up count as chance; with five people, one guess in five is right
+_CHANCE_P_VALUE = 0.19  # p-values at or above this count as chance; with five people, one guess in five is right
 
 _HEADLINES: dict[Level, str] = {  # by level, the most severe first
     "leak": "This video should not be released as it is.",
@@ -91,7 +91,7 @@ def _reasons(report: Mapping[str, Any]) -> Iterator[Reason]:
 
     rate, frames, hidden = report["reading"]["rate"], report["reading"]["frames"], report["asked_for"]
     if rate:
-        # Behind people, or beside them, words may stay readable.
+        # Words may stay readable behind or beside people.
         level: Level = "leak" if not hidden or set(SIGNS) & set(hidden) else "weak"
         yield level, f"words that were replaced in the original can still be read in {rate:.0%} of {frames} frames."
     elif rate is not None:

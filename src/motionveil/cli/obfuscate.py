@@ -33,7 +33,7 @@ from .terminal import say, say_failures
 
 _LISTED = 8  # skipped files, or their types, in a message
 LEARNED_METHODS = entry_points(group="motionveil.methods")
-"""Methods of other packages: name → `load(path, *, method)`, which returns an obfuscator.
+"""Methods that other packages provide: name → `load(path, *, method)`, which returns an obfuscator.
 
 method: the name, or None for the method of the checkpoint.
 """
@@ -229,7 +229,7 @@ def _batch_settings(options: Mapping[str, Any]) -> BatchSettings:
 
 
 def _others_given(*names: str) -> list[str]:
-    """The obfuscation options given on the command line, apart from these."""
+    """The obfuscation options given on the command line, except for these."""
     context = click.get_current_context()
     panels = ("Regions", "Coverage", "Detection", "Stand-ins", "Noise", "Feature network", "Optical flow", "Research")
     others = ("hide", "areas", "smallest_person", "filler", "audio")

@@ -26,7 +26,7 @@ Made = TypeVar("Made")
 
 
 class Number(click.ParamType[Any]):
-    """A number from `least` to `most`. click's own types accept nan."""
+    """A number from `least` to `most`. Unlike click's own types, it rejects NaN."""
 
     name, kind = "n", "a number"
     parse: Callable[[Any], float] = float

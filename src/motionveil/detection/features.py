@@ -24,7 +24,7 @@ MULTIPLE = 32  # the parts encoder halves its input five times
 _STRIDE = 4  # pixels of its input per descriptor
 PERSON = 40  # minimum height of a detectable person, in pixels of the network's input
 _DETAIL, _MAX_DETAIL = 1080, 4320  # default and maximum short side of the high-resolution pass
-_UPRIGHT = 0.9  # cosine threshold that upright people often reach and little else does
+_UPRIGHT = 0.9  # cosine threshold that upright people often reach, and little else
 _COARSE, _FINE = 0.2, 0.15  # confidence thresholds for detections of a coarse level, and for confirming them
 _CONFIRMED = 0.25  # minimum fraction of the cells of a coarse detection that the finer level must confirm
 _SIGNS_MULTIPLE, _SIGNS_LARGEST = 16, 1080  # signs encoder input: size multiple, maximum short side
@@ -481,8 +481,8 @@ FEATURE_EXTRACTORS: Mapping[str, Callable[..., FeatureExtractor]] = {
 """Feature extractors by name. To add one, write a class and add a line here."""
 
 
-_WORTHWHILE = 0.75  # fraction of a frame from which processing all of it is as fast
-# Sides of windows in cells, from the size of the encoder's training crops. They are few, as each size is compiled.
+_WORTHWHILE = 0.75  # above this fraction of a frame, processing all of it is just as fast
+# Sides of windows in cells, from the size of the encoder's training crops. Few, as each size is compiled.
 _SIDES = (7, 10, 14, 20, 28, 40)
 _MAX_CELLS = 560  # of a tile; the memory that a network needs grows with its input
 
@@ -530,7 +530,7 @@ def _widened(cells: slice, length: int) -> slice:
 
 
 def tiles(window: Window) -> Iterator[tuple[Window, Window]]:
-    """Split a large window. Yields each tile, and the same with one cell of context from its neighbours."""
+    """Split a large window. Yields each tile without and with one cell of context from its neighbours."""
     pending = [window]
     while pending:
         top, bottom, left, right = tile = pending.pop()

@@ -40,7 +40,7 @@ class Filler(Protocol):
 
 
 def _filled(clip: Clip, fill: Callable[[UInt8Array, Float32Array], UInt8Array]) -> DeviceFrames:
-    """Map a function over each frame (H, W, 3) of a clip and its opacity, on the CPU."""
+    """Apply a function to each frame (H, W, 3) of a clip and its opacity, on the CPU."""
     assert clip.opacity is not None
     frames = zip(clip.frames, clip.opacity, strict=True)
     filled = [fill(ops.to_host(frame), ops.to_host(opacity)) for frame, opacity in frames]

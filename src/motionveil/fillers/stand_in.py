@@ -183,7 +183,7 @@ class Background:
         self._gain = np.ones(3, np.float32)  # per-channel gain not yet applied to `_picture`
 
     def reset(self, image: UInt8Array) -> None:
-        """Replace the background by a frame without hidden pixels, (h, w, 3)."""
+        """Replace the background with a frame without hidden pixels, (h, w, 3)."""
         self._picture, self._visible, self._gain = image, np.ones(image.shape[:2], bool), np.ones(3, np.float32)
 
     def advance(
@@ -195,7 +195,7 @@ class Background:
         cut: bool,
         signs: ops.Mask | None = None,
     ) -> UInt8Array:
-        """Replace the hidden pixels of a frame by the background. Returns (h, w, 3).
+        """Replace the hidden pixels of a frame with the background. Returns (h, w, 3).
 
         Args:
             image: The frame, (h, w, 3).
@@ -254,7 +254,7 @@ class Background:
 
 
 def _inpainted(image: UInt8Array, mask: ops.Mask) -> UInt8Array:
-    """Replace each connected component of a mask (h, w) in an image (h, w, 3) by its extrapolated surroundings."""
+    """Replace each connected component of a mask (h, w) in an image (h, w, 3) with its extrapolated surroundings."""
     image = image.copy()
     count, numbers = ops.pieces(mask)
     for number in range(1, count + 1):
@@ -353,7 +353,7 @@ class Figure(NamedTuple):
 def draw_figure(
     joints: Float32Array, colours: UInt8Array, size: tuple[int, int], is_hidden: Callable[[Float32Array], bool]
 ) -> Figure | None:
-    """Draw one person; None if none of their limbs is hidden.
+    """Draw one person; None if no limb is hidden.
 
     Proportions and haircut are the same for all figures.
 
@@ -454,7 +454,7 @@ def draw_others(what: UInt8Array, drawn: Float32Array, colours: UInt8Array, size
     numbers = ops.pieces(own > 0)[1]
     distinctive = np.isin(own, _DISTINCTIVE if drawn.any() else (*_DISTINCTIVE, Part.HAND))
     distinctive[[0, -1]], distinctive[:, [0, -1]] = True, True
-    # So are small regions.
+    # Small regions are usually false detections too.
     large = np.flatnonzero(np.bincount(numbers.ravel()) >= _MIN_REGION * own.size)
     own[~np.isin(numbers, np.intersect1d(numbers[distinctive], large))] = 0
     own[objects] = Part.OBJECT

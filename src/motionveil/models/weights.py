@@ -204,7 +204,7 @@ def verify_weights(weights: Weights, path: Path) -> bool:
 
 
 def _check(weights: Weights, path: Path, folder: Path, name: str, remedy: str) -> bool:
-    """Compare a file with what was published, or else recorded in a folder. name, remedy: for the message."""
+    """Check a file against the published values, or those recorded in a folder. name, remedy: for the message."""
     digest, expected = _digest_of(path), _expected_digest(weights, folder)
     if expected is not None:
         is_right, wanted = digest == expected, f"{expected.size} bytes with sha256 {expected.sha256[:8]}…"

@@ -167,7 +167,7 @@ class AccumulatedTransport:
         return [Layer(self.displacement, float(np.cos(angle))), Layer(self.next_displacement, float(np.sin(angle)))]
 
     def renew(self, generator: np.random.Generator) -> None:
-        """Start a new regeneration. One that is in progress is dropped."""
+        """Start a regeneration, and drop any that is in progress."""
         self.generator = generator
         self.next_displacement, self.age = self._random_offset(), 0
 

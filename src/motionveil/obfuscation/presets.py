@@ -73,7 +73,7 @@ class Preset:
         return replace(self, feature_options={**self.feature_options, **self.still_options})
 
     def with_features(self, name: str, **options: Any) -> Preset:
-        """A copy with other features. If the name is the same, options that are not given are kept.
+        """A copy with other features. If the name is unchanged, omitted options keep their values.
 
         `still_options` are reset if any of them is given.
         """
@@ -83,12 +83,12 @@ class Preset:
         return replace(self, feature_options={**self.feature_options, **options}, still_options=still)
 
     def with_flow(self, name: str, **options: Any) -> Preset:
-        """A copy with another flow estimator, as `with_features`."""
+        """A copy with another flow estimator, like `with_features`."""
         kept = self.flow_options if name == self.flow else {}
         return replace(self, flow=name, flow_options={**kept, **options})
 
     def with_filler(self, name: str, **options: Any) -> Preset:
-        """A copy with another filler, as `with_features`."""
+        """A copy with another filler, like `with_features`."""
         kept = self.filler_options if name == self.filler else {}
         return replace(self, filler=name, filler_options={**kept, **options})
 

@@ -28,7 +28,7 @@ class BatchCallbacks:
         """A job has started."""
 
     def on_progress(self, job: Job, progress: Progress, batch: BatchProgress) -> None:
-        """Frames of a job were written."""
+        """A job has written more frames."""
 
     def on_skip(self, job: Job, batch: BatchProgress) -> None:
         """A file was skipped because it is already complete."""
@@ -232,7 +232,7 @@ class Batch:
         return True
 
     def record_progress(self, job: Job, progress: Progress) -> None:
-        """Frames of a job were written."""
+        """A job has written more frames."""
         if progress.total:
             self._advance(job, min(1.0, progress.done / progress.total))
         self._callbacks.on_progress(job, progress, self._progress)

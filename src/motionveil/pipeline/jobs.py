@@ -234,7 +234,7 @@ def _locked(folder: Path) -> AbstractContextManager[None]:
 
 
 def remove_sections(target: Path, *, but: Path | None = None) -> None:
-    """Delete sections of a file that earlier runs left, except for those in the folder `but`."""
+    """Delete sections of a file that earlier runs left, except those in the folder `but`."""
     with suppress(OSError):
         for path in list(target.parent.iterdir()):
             if path.name.startswith(f".{target.name}{_FOLDER}") and path != but:

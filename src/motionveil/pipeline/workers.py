@@ -114,7 +114,7 @@ def run_task(settings: Sequence[Any], threads: int, folder: Path, job: Job) -> O
     (reference,) = settings
     if reference not in _received:
         os.environ[THREADS] = str(threads)
-        with suppress(OSError):  # it may not exist on this machine, where only absolute paths can be used then
+        with suppress(OSError):  # if it does not exist on this machine, only absolute paths work
             os.chdir(folder)
         warnings.simplefilter("ignore")  # the driver issues them
         _received.clear()

@@ -31,7 +31,7 @@ _TIMEOUT = 15.0  # seconds to wait for the end of a cancelled task, which is kil
 class Task(NamedTuple):
     """A task: 'video' creates the result of a run, 'audit' audits it, and 'people' finds the people in a video.
 
-    The last has the lowest priority: it is interrupted by other tasks, and starts again after them.
+    'people' has the lowest priority: other tasks interrupt it, and it restarts after them.
     """
 
     kind: Literal["video", "audit", "people"]

@@ -84,7 +84,9 @@ class RunAudit(_Work):
     state: WorkState
     level: str | None = None  # verdict level, see `audit.Audit`
     headline: str | None = None
-    coverage: Sequence[Mapping[str, Any]] = ()  # name of each attribute, mean and least fraction replaced, and its time
+    coverage: Sequence[
+        Mapping[str, Any]
+    ] = ()  # name of each attribute, mean and minimum fraction replaced, and its time
     error: str | None = None
 
 
@@ -131,7 +133,7 @@ class Project:
     runs: Sequence[FilmRun] = ()
     marks: Sequence[Mark] = ()
     revision: int = 0  # incremented on each settings change
-    people: Literal["unknown", "found", "failed"] = "unknown"  # whether they are known, see `cast`
+    people: Literal["unknown", "found", "failed"] = "unknown"  # whether its people have been detected, see `cast`
 
     @property
     def version(self) -> str:

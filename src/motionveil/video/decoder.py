@@ -38,7 +38,7 @@ Size = tuple[int, int]  # width and height
 # Containers whose header states a duration; for others, FFmpeg estimates it from the file size
 _HAVE_DURATION = {"matroska,webm", "flv", "asf", "mov,mp4,m4a,3gp,3g2,mj2"}
 _TS_DISCONT, _NO_TIMESTAMPS = 0x200, 0x80  # AVFMT flags
-_MAX_FRAME_RATE = 1000  # higher ones are not plausible
+_MAX_FRAME_RATE = 1000  # higher rates are implausible
 _MAX_FAILURES = 16  # consecutive errors after which reading stops
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}  # FFmpeg's own decoders of these codecs ignore alpha
 
@@ -135,7 +135,7 @@ class StreamSource(Source):
         )
 
     def _rate_is_guessed(self, decoder: Decoder) -> bool:
-        """Whether the rate of a raw stream is FFmpeg's default: whether it changes with that default."""
+        """Whether FFmpeg guessed the rate of a raw stream, in which case it changes with FFmpeg's default."""
         if decoder.has_invalid_index or not self._location.rereadable:
             return decoder.has_invalid_index
         other = decoder.frame_rate + 1
@@ -174,7 +174,7 @@ class StreamSource(Source):
                 self._report(decoder, last[1], damage, shapes, shortfall)
 
     def _picture(self, decoder: Decoder, convert: RgbConverter, frame: av.VideoFrame) -> DeviceImage:
-        """Convert a frame: upright, and in the size of the first one."""
+        """Convert a frame, rotate it upright, and fit it to the size of the first one."""
         (transpose, flip_x, flip_y), size, aspect = _geometry(decoder, frame)
         is_usual = size == self._size and aspect == self._aspect
         is_whole = not (transpose or flip_x or flip_y) and decoder.margins == NO_MARGINS

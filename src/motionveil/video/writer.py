@@ -84,7 +84,7 @@ class Target:
         return not self.is_folder and self.path.suffix.lower() in IMAGE_SUFFIXES
 
     def has_full_colour(self, encoding: Encoding) -> bool:
-        """Whether it can hold a colour for each pixel. In YUV 4:2:0, four pixels share one."""
+        """Whether the format stores colour at full resolution, unlike YUV 4:2:0."""
         is_picture = self.is_folder or self.is_still
         return is_picture or CODECS[choose(self.path, encoding)[0]].pixel_formats[0] != "yuv420p"
 
@@ -409,7 +409,7 @@ class Encoder(_VideoFile):
         self._time_base = _time_base(info.frame_rate, container.format)
         self._held: av.VideoFrame | None = None
         self._gap = max(round(1 / info.frame_rate / self._time_base), 1)
-        self._durations: dict[int, int] = {}  # of the frames inside the encoder, by timestamp
+        self._durations: dict[int, int] = {}  # of the buffered frames, by timestamp
         self._last_packet: Packet | None = None
         self._first_dts: int | None = None
         colours = info.colours if deep else None
