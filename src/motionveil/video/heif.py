@@ -1,4 +1,9 @@
-"""Reads HEIF photos (HEIC, AVIF), which may consist of tiles, and writes HEIC."""
+"""Reads HEIF photos (HEIC, AVIF), which may consist of tiles, and writes HEIC.
+
+FFmpeg does the decoding and encoding; this module handles only the container. The libraries for that do not suit a
+default installation: the wheels of pillow-heif are under the GPL, and pi-heif is discontinued, with a known heap
+overflow (CVE-2026-84383).
+"""
 
 from __future__ import annotations
 
