@@ -9,9 +9,7 @@ import pytest
 
 from motionveil import ops
 from motionveil._core.types import Clip, Float32Array, Part, Person, UInt8Array
-from motionveil.fillers.background import Background
-from motionveil.fillers.figures import HAIR, SKIN, draw_figure, draw_others, wardrobe
-from motionveil.fillers.stand_in import StandIn
+from motionveil.fillers.stand_in import HAIR, SKIN, Background, StandIn, draw_figure, draw_others, wardrobe
 from motionveil.flow import DISFlow, with_motion
 from motionveil.people.body import occupied
 
@@ -67,7 +65,7 @@ def test_nothing_hidden_is_in_them(film: list[Clip], planar: bool) -> None:
     others = []
     for clip in film:
         hidden = clip.opacity[..., None] > 0  # type: ignore[index]
-        frames = np.where(hidden, generator.integers(0, 256, clip.frames.shape, np.uint8), clip.frames)
+        frames = np.where(hidden, generator.integers(0, 256, clip.frames.shape, np.uint8), ops.to_host(clip.frames))
         others.append(replace(clip, frames=frames))
     shown = []
     for clips in (film, others):

@@ -12,7 +12,7 @@ import pytest
 
 import motionveil
 from motionveil._core.errors import OptionError
-from motionveil._core.types import STRANGER, Clip, Float32Array, Part, Person, Point, UInt8Array
+from motionveil._core.types import STRANGER, Clip, Float32Array, Part, Person, Point
 from motionveil.detection.people import Segmentation
 from motionveil.people.body import occupied
 from motionveil.regions import Doubt, Everybody, HeadSaliency, KeptPeople, Pick, TemplateSaliency, Where
@@ -44,7 +44,7 @@ def person(number: int, x: float, *, seen: bool = True) -> Person:
     return Person(number, joints)
 
 
-def segmenting(*people: tuple[int, int], unknown: tuple[int, int] = (0, 0)) -> Callable[[UInt8Array], Segmentation]:
+def segmenting(*people: tuple[int, int], unknown: tuple[int, int] = (0, 0)) -> Callable[[object], Segmentation]:
     """A detector that finds people between these columns, and somebody without a box between those of `unknown`."""
     masks = np.zeros((len(people) + 1, *SIZE), np.float32)
     for mask, (left, right) in zip(masks, (*people, unknown), strict=True):

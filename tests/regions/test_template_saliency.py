@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
+from typing import Any
 
 import numpy as np
 import pytest
@@ -12,8 +13,7 @@ import pytest
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Part, Point, UInt8Array
 from motionveil.detection.features import DescriptorGrid
-from motionveil.detection.saliency import Cells
-from motionveil.detection.templates import GROUPS
+from motionveil.detection.templates import GROUPS, Cells
 from motionveil.flow import with_motion
 from motionveil.regions import Coverage, Doubt, TemplateSaliency, doubt_messages
 from motionveil.regions.template_saliency import detections
@@ -33,7 +33,7 @@ def moving_square(count: int, step: int = 4, missing: tuple[int, ...] = ()) -> U
 class ForgetfulExtractor(BrightnessExtractor):
     """Sees nothing in frames whose first pixel says so."""
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: Any) -> DescriptorGrid:
         return super().__call__(np.where(frames[:, :1, :1, :1] == 1, 0, frames).astype(np.uint8))
 
 
@@ -168,7 +168,7 @@ def test_doubts_are_told() -> None:
 class ShortSightedExtractor(BrightnessExtractor):
     """Sees something only when it looks closely, which it does once a second."""
 
-    def __call__(self, frames: UInt8Array) -> DescriptorGrid:
+    def __call__(self, frames: Any) -> DescriptorGrid:
         return super().__call__(frames * 0)
 
     def in_detail(self, height: int, width: int) -> BrightnessExtractor:

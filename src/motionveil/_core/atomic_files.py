@@ -10,8 +10,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Self
 
+from .concurrency import interrupts
 from .errors import InputError, OutputError
-from .interrupts import interrupts
 
 try:
     import fcntl
@@ -36,7 +36,7 @@ def _try_lock(descriptor: int) -> bool | None:
 
 
 def is_same(descriptor: int, path: Path) -> bool:
-    """Whether an open file or folder is the one at this path."""
+    """Whether this path still refers to an open file or folder."""
     try:
         return os.path.samestat(os.fstat(descriptor), path.stat())
     except OSError:

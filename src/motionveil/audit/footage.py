@@ -12,8 +12,8 @@ import cv2
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import Stages
 from .._core.errors import OptionError
-from .._core.streams import Stages
 from .._core.types import Clip, Float32Array, UInt8Array
 from ..obfuscation.obfuscators import Stage
 from ..pipeline.runner import Window
@@ -226,7 +226,7 @@ class Excerpt:
 
 
 class ExcerptChooser:
-    """Selects `count` excerpts of `length` frames while a video is read: those in which most is replaced.
+    """Selects `count` excerpts of `length` frames while a video is read: those with the largest replaced area.
 
     Given `expected`, the approximate frame count, excerpts are spread across the video. The core of an
     excerpt is the interior of the altered area that shows people. If it hardly shows any, because other things are

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceImage, Float32Array, UInt8Array
 from ..models.engine import FileSource, load_network
 from .features import ASSETS, ENCODER_PATH, fitting_size
 
@@ -90,7 +90,7 @@ class PersonDetector:
         other.short_side = short_side
         return other
 
-    def __call__(self, frame: UInt8Array, least: float = 0.2) -> Segmentation:
+    def __call__(self, frame: DeviceImage, least: float = 0.2) -> Segmentation:
         """Find the people with a score of at least `least` in a frame (H, W, 3) uint8 RGB."""
         height, width = frame.shape[:2]
         scale = min(self.short_side / min(height, width), 3 * self.short_side / max(height, width))

@@ -1,14 +1,12 @@
-"""The noise of one video, and its renewal: the noise of each section is independent of earlier sections."""
+"""The noise of one video: particles or a warped image, which move with the optical flow."""
 
-from fractions import Fraction
 from typing import Literal, get_args
 
 import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.sections import NOISE_LEAD, SECTION, Sections
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import DeviceFloats, DeviceImage
 from .colours import PALETTES, WIDE, NoiseStatistics, Palette, table_of
 from .image import NoiseImage
 from .particles import ParticleField
@@ -18,27 +16,6 @@ Transport = Literal["particles", "accumulated", "first_frame"]
 _MIN_PARTICLE_GRAIN = 4.0  # minimum grain in pixels of particles; finer noise would need too many
 _BLOB = 0.577  # standard deviation of a particle's blob relative to the grain, as wide as the splines of drawn noise
 _TEXTURE, _LIGHT = 0.8, 0.7  # contrast of shaded noise and of its shading, relative to noise without shading
-
-
-class Renewals:
-    """The random generators of one video: `first`, and another for each later section.
-
-    Args:
-        seed: Seeds all generators. None draws from the operating system's entropy.
-        section: Length of a section in seconds.
-    """
-
-    def __init__(self, seed: int | None, section: float = SECTION) -> None:
-        self._seed = np.random.SeedSequence(seed)
-        self._sections = Sections(section, NOISE_LEAD)
-        self.first = np.random.default_rng(self._seed)
-
-    def at(self, time: Fraction) -> np.random.Generator | None:
-        """Return a new generator at each section boundary, otherwise None."""
-        number = self._sections.begins(time)
-        if not number:
-            return None
-        return np.random.default_rng(np.random.SeedSequence(self._seed.entropy, spawn_key=(number,)))
 
 
 def default_grain(height: int, width: int) -> float:
@@ -104,14 +81,14 @@ class NoiseField:
             ops.to_device(255 * np.array(each, np.float32), device) for each in (statistics.mean, statistics.std)
         )
         blank = ops.resize_image(self._coloured(ops.zeros((1, 1, 1), device=device)), (height, width))
-        self._blank = blank if planar is None else ops.as_planar(blank, planar)
+        self._blank: DeviceImage = blank if planar is None else ops.as_planar(blank, planar)
 
     def advance(
         self,
-        flow_to_previous: Float32Array | None,
-        opacity: Float32Array | None = None,
-        light: Float32Array | None = None,
-    ) -> UInt8Array:
+        flow_to_previous: DeviceFloats | None,
+        opacity: DeviceFloats | None = None,
+        light: DeviceFloats | None = None,
+    ) -> DeviceImage:
         """The noise of the next frame, (H, W, 3) uint8.
 
         Args:
@@ -125,7 +102,7 @@ class NoiseField:
         if not values.shape[0]:
             return self._blank
         # Map the normal distribution to a nearly uniform one.
-        level = values / (values * values + np.float32(np.pi / 2)) ** 0.5
+        level: DeviceFloats = values / (values * values + np.float32(np.pi / 2)) ** 0.5
         if light is not None:
             lit = ops.resize_map(light, self._particles.size)[rows, columns, None]
             level = np.float32(_TEXTURE) * level + np.float32(_LIGHT) * lit
@@ -133,10 +110,10 @@ class NoiseField:
         return ops.enlarge(self._blank, self._coloured(level), self._factor, top, left)
 
     def renew(self, generator: np.random.Generator) -> None:
-        """Replace the noise within a few frames by noise that depends on this generator only, see `Renewals`."""
+        """Replace the noise within a few frames by noise from this generator alone, see `sections.Renewals`."""
         (self.image or self._particles).renew(generator)
 
-    def _coloured(self, level: Float32Array) -> UInt8Array:
+    def _coloured(self, level: DeviceFloats) -> DeviceImage:
         """Map a field (h, w, C) in [-1, 1] to colours (h, w, 3)."""
         shown = ops.as_uint8(self._middle + self._half * level)
         return shown if self._table is None else ops.recoloured(shown, self._table)

@@ -13,12 +13,11 @@ import numpy as np
 
 from .. import drawing, ops
 from .._core.atomic_files import Transaction
-from .._core.types import STRANGER, Float32Array, Person, UInt8Array
+from .._core.types import STRANGER, DeviceImage, Float32Array, Person, UInt8Array
 from ..flow import FlowEstimator, with_motion
 from ..people import People, box_of
 from ..video import check_target
-from .progress import OnProgress
-from .runner import Run, Window
+from .runner import OnProgress, Run, Window
 
 _HEIGHT, _PER_ROW = 200, 8  # height in pixels of the pictures in a sheet, and their number per row
 _MIN_ASPECT = 0.75  # minimum width of a picture relative to its height, to leave room for its caption
@@ -140,7 +139,7 @@ def sheet_of(people: Sequence[Appearance]) -> UInt8Array:
 class Cuts(FlowEstimator):
     """A flow estimator that returns zero flow, for tracking of people, which only needs scene cuts."""
 
-    def prepare(self, frame: UInt8Array) -> None:
+    def prepare(self, frame: DeviceImage) -> None:
         """Return nothing, as frames are not used."""
 
     def between(self, source: None, target: None) -> Float32Array:
@@ -148,7 +147,7 @@ class Cuts(FlowEstimator):
         return ops.zeros((1, 1, 2))
 
 
-def _add(found: dict[int, tuple[float, Appearance]], person: Person, frame: UInt8Array, time: float) -> None:
+def _add(found: dict[int, tuple[float, Appearance]], person: Person, frame: DeviceImage, time: float) -> None:
     """Record a person in a frame. The picture that is kept is the largest in which they are clearly themselves."""
     left, top, right, bottom = (round(float(value)) for value in box_of(person.joints, frame))
     quality = float((bottom - top) * person.joints[:, 3].mean())

@@ -11,12 +11,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from .._core.cores import THREADS, cores, share_of_cores
+from .._core.concurrency import THREADS, cores, restored_signal_handlers, share_of_cores
 from .._core.errors import DependencyError, OptionError
-from .._core.interrupts import restored_signal_handlers
 from ..detection.templates import default_library
 from .jobs import BatchSettings, Job, Outcome
-from .progress import OnProgress
+from .runner import OnProgress
 from .worker_process import WorkerProcess
 
 
@@ -115,7 +114,7 @@ def run_task(settings: Sequence[Any], threads: int, folder: Path, job: Job) -> O
     (reference,) = settings
     if reference not in _received:
         os.environ[THREADS] = str(threads)
-        with suppress(OSError):  # it may not exist on this machine, where only absolute paths can be used then
+        with suppress(OSError):  # if it does not exist on this machine, only absolute paths work
             os.chdir(folder)
         warnings.simplefilter("ignore")  # the driver issues them
         _received.clear()

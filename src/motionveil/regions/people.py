@@ -11,10 +11,9 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.cores import share_of_cores
+from .._core.concurrency import fork, share_of_cores
 from .._core.errors import OptionError
-from .._core.streams import fork
-from .._core.types import STRANGER, Clip, Float32Array, Part, Person, UInt8Array
+from .._core.types import STRANGER, Clip, DeviceFloats, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.people import PersonDetector, Segmentation, overlap
 from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, silhouette, torso_of
 from .following import Doubt
@@ -53,7 +52,7 @@ class Everybody:
     def __repr__(self) -> str:
         return "Everybody()"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         visible: dict[int, tuple[Person, Fraction]] = {}  # by number: the last visible position, and its time
         for clip in clips:
@@ -161,7 +160,7 @@ class KeptPeople(Derived):
         others: bool = False,
         picks: Sequence[Pick] = (),
         on_doubt: Callable[[Doubt], None] | None = None,
-        detector: Callable[[UInt8Array], Segmentation] | None = None,
+        detector: Callable[[DeviceImage], Segmentation] | None = None,
     ) -> None:
         for pick in picks:
             check_times(pick)
@@ -172,7 +171,7 @@ class KeptPeople(Derived):
         chosen = [*sorted(self.numbers), *(f"{pick.x:g},{pick.y:g}@{pick.time:g}" for pick in self.picks)]
         return f"KeptPeople({chosen}{', others=True' if self.others else ''})"
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[Float32Array]]) -> Iterator[Float32Array]:
+    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
         selection = _Selection(self)
         for clip, heads_of in zip(clips, *opacities, strict=True):
@@ -188,7 +187,7 @@ class KeptPeople(Derived):
         selection.finish()
 
     @cached_property
-    def _detector(self) -> Callable[[UInt8Array], Segmentation]:
+    def _detector(self) -> Callable[[DeviceImage], Segmentation]:
         return self._custom or PersonDetector(threads=share_of_cores(2))
 
 
@@ -286,7 +285,7 @@ def _person_at(pick: Pick, people: Sequence[Person], size: tuple[int, int]) -> P
 
 
 def _visible(
-    people: Sequence[Person], kept: Sequence[Person], found: Segmentation, heads: Float32Array
+    people: Sequence[Person], kept: Sequence[Person], found: Segmentation, heads: DeviceFloats
 ) -> Float32Array:
     """Opacity (H, W), 1 on the `kept` people, and 0 on all others. heads: opacity of all heads, (H, W)."""
     size = heads.shape[0], heads.shape[1]

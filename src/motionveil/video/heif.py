@@ -1,4 +1,9 @@
-"""Reads HEIF photos (HEIC, AVIF), which may consist of tiles, and writes HEIC."""
+"""Reads HEIF photos (HEIC, AVIF), which may consist of tiles, and writes HEIC.
+
+FFmpeg does the decoding and encoding; this module handles only the container. The libraries for that do not suit a
+default installation: the wheels of pillow-heif are under the GPL, and pi-heif is discontinued, with a known heap
+overflow (CVE-2026-84383).
+"""
 
 from __future__ import annotations
 
@@ -13,11 +18,11 @@ import av
 import numpy as np
 from av.video.stream import VideoStream
 
-from .._core.cores import ordinary_scheduling
+from .._core.concurrency import ordinary_scheduling
 from .._core.errors import InputError, OptionError
 from .._core.types import UInt8Array
 from .colour import BT601, BT709, FULL, SMPTE170M, RgbConverter, YuvConverter
-from .container import file_location, open_container
+from .files import file_location, open_container
 
 _MAX_TILES = 4096
 _MAX_PIXELS = 1 << 28
