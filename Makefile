@@ -59,8 +59,9 @@ format: $(VENV)/test
 	$(BIN)/ruff format
 	$(BIN)/ruff check --fix
 
-# Train the embedded encoder again: make encoder DATA=folder with parts/, parts_indoor/ and wild/
+# Train the embedded encoder again: make encoder DATA=folder with parts/, parts_indoor/, wild/ and coco/
 encoder: $(VENV)/recipes
+	$(BIN)/python -m recipes.encoder.silhouettes --data "$(DATA)"
 	$(BIN)/python -m recipes.encoder.train --data "$(DATA)" --out build/encoder
 	$(BIN)/python -m recipes.encoder.export --checkpoint build/encoder/checkpoint.pt --data "$(DATA)"
 	$(BIN)/python -m recipes.encoder.evaluate --data "$(DATA)"

@@ -47,7 +47,7 @@ class PeopleHead(nn.Module):
     def load_embedded(self, path: Path) -> None:
         """Take the weights of a network that `graph_of` has written."""
         layers = [self.far, *self.context, self.middle, self.joined, self.near, *self.out, self.heat, self.sides]
-        for (weight, bias), layer in zip(written_weights(path), [*layers, self.owner], strict=False):
+        for (weight, bias), layer in zip(written_weights(path), [*layers, self.owner], strict=True):
             layer.load_state_dict({"weight": weight, "bias": bias})
 
     def forward(self, near: Tensor, middle: Tensor, far: Tensor, fused: Tensor) -> Tensor:
@@ -94,7 +94,7 @@ def people_loss(found: Tensor, target: Target) -> dict[str, Tensor]:
 
 
 def _owner_loss(boxes: Tensor, embeddings: Tensor, who: Tensor, heat: Tensor) -> Tensor:
-    """The cross entropy of whose the cells (h, w, ...) of one crop are, as `detection.people.owners` decides it."""
+    """The cross entropy of whose the cells (h, w, ...) of one crop are, as `detection.people.decoded` decides it."""
     boxes, embeddings, heat, who = (each[who > 0] for each in (boxes, embeddings, heat, who))
     numbers, who, cells = who.unique(return_inverse=True, return_counts=True)
     if len(numbers) < 2:

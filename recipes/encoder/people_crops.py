@@ -164,11 +164,10 @@ class Sampler(CropMaker):
         if mask.sum() <= 0.25 * area:
             return crop
         alpha = cv2.GaussianBlur(mask.astype(np.float32), (0, 0), self._uniform(0.6, 1.5))[..., None]
-        who = np.where(mask, len(crop.boxes) + 1, crop.who).astype(np.uint8)
         boxes = [_clipped(box, ~mask) for box in crop.boxes] + [_clipped(np.array([1, 0, 0, size, size]), mask)]
         boxes[-1][0] = 1
         image = (crop.image * (1 - alpha) + image * alpha).astype(np.uint8)
-        return Placed(image, np.where(mask, labels, crop.labels), who, np.array(boxes))
+        return Placed(image, np.where(mask, labels, crop.labels), np.where(mask, len(boxes), crop.who), np.array(boxes))
 
     def _domain(self) -> str:
         return str(self.generator.choice(SOURCES, p=[0.04, 0.03, 0.2, 0.63, 0.1]))
@@ -217,7 +216,9 @@ class Sampler(CropMaker):
             moved.append(_clipped(np.array([score, *corners.min(0), *corners.max(0)]), labels != OUTSIDE))
         boxes = np.reshape(moved, (-1, 5))
         if photo.who is None:
-            return Placed(image, np.asarray(labels, np.uint8), owners(boxes, is_person(labels)), boxes)
+            return Placed(
+                image, np.asarray(labels, np.uint8), owners(boxes, is_person(np.asarray(labels, np.uint8))), boxes
+            )
         who = np.asarray(cv2.warpAffine(photo.who, outer, (size, size), flags=cv2.INTER_NEAREST), np.uint8)
         for number, box in enumerate(boxes, 1):
             if box[0] >= SURE and (box[1:3].min() <= 0 or box[3:].max() >= size):  # cut off, and narrower than before

@@ -56,4 +56,4 @@ def test_a_section_forgets_numbers_but_not_lookalikes() -> None:
     identities.lose(first, Fraction(596), BOX, view, has_left=False)
     identities.begin(1)
     again = identities.identify(dressed(RED), Fraction(596), BOX, view, set())
-    assert (again.number, again.lookalikes) == (1001, {1})
+    assert (again.number, again.lookalikes) == (1001, frozenset({1}))

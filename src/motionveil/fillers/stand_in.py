@@ -20,7 +20,7 @@ from .._core.sections import SECTION, Renewals
 from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.templates import things_in
 from ..flow import camera_motion
-from ..people.body import EARS, JOINTS, body_model, occupied, torso_of
+from ..people.body import EARS, JOINTS, body_model, has_figure, occupied, torso_of
 from .filler import Filler
 
 _SIDE = 360  # maximum short side for rendering, in pixels; the result is upscaled by an integer factor
@@ -125,6 +125,7 @@ class _Scene:
         if not hidden.any():
             return frame
         picture = picture.copy()
+        people = [person for person in people if has_figure(person)]
         figures = list(self._figures(people, hidden))
         around = occupied(people, self._cells, cell=_COARSE * self._factor, margin=_FIGURE_MARGIN).astype(np.float32)
         rest = draw_others(things_in(opacity) if what is None else what, around, self._wardrobe[0], self._canvas)

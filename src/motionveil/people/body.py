@@ -28,6 +28,7 @@ _ARC = np.linspace(np.pi / 2, -np.pi / 2, 9, dtype=np.float32)  # angles at the 
 _STEADY = 0.5  # weight of the previous joints for a person at rest
 _STILL = 0.06  # motion at which that weight decays to 1/e
 _SLIM = 0.31  # width of an upright person, relative to their height
+_WIDEST = 0.5  # the same at most, of people who are taken for upright
 _UPRIGHT = np.array(
     [
         (0, 0.08), (0.01, 0.065), (0.02, 0.065), (0.03, 0.065), (-0.01, 0.065), (-0.02, 0.065), (-0.03, 0.065),
@@ -134,6 +135,14 @@ def is_certain(joints: Float32Array) -> bool:
     return float(joints[:, 3].max()) > _SEEN
 
 
+def has_figure(person: Person) -> bool:
+    """Whether the joints of a person describe them. Without a pose, they do only if the person may stand upright."""
+    if person.has_pose or not person.outlines:
+        return True
+    width, height = np.ptp(person.joints[:JOINTS, :2], axis=0)
+    return bool(width < _WIDEST * height)
+
+
 def head_of(joints: Float32Array) -> Float32Array:
     """The centre of the head, (x, y)."""
     return np.asarray(joints[list(EARS), :2].mean(0), np.float32)
@@ -159,7 +168,7 @@ def occupied(
     mask, limbs = np.zeros(size, np.uint8), body_model()
     for person in people:
         for joints in (person.joints, person.stand_in):
-            if joints is not None and (person.has_pose or not person.outlines):
+            if joints is not None and has_figure(person):
                 polygons = limbs.outlines(joints, margin) / cell
                 ops.draw_polygons(mask, polygons[limbs.visible(joints)] if visible else polygons, 1)
         for outline in person.outlines:
@@ -193,11 +202,6 @@ def upright_in(box: Float32Array) -> Float32Array:
     joints[:, 0] = (x0 + x1) / 2 + joints[:, 0] * np.float32(max(1.0, (x1 - x0) / (y1 - y0) / _SLIM))
     joints[:, 2] = 0
     return joints
-
-
-def trunk_distance(first: Float32Array, second: Float32Array) -> float:
-    """The distance between the trunks of two people, relative to the shorter torso."""
-    return float(np.linalg.norm((first - second)[TRUNK, :2].mean(0))) / min(torso_of(first), torso_of(second))
 
 
 def pose_distance(first: Float32Array, second: Float32Array) -> float:

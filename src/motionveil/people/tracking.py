@@ -34,6 +34,7 @@ _MIN_CONTINUITY, _MIN_MATCH = 0.05, 0.4
 _AMBIGUOUS = 0.25  # by how much two tracks must fit their own detections better than each other's
 _OCCLUDED = 0.15  # by how much a missed person must fit the detection of another to be behind them
 _SAME_SIZE = 1.8  # maximum ratio of the heights of two people who may be confused
+_RESPONSE = np.float32(2 / 3)  # weight of the latest motion in the speed of a person
 _DAMPING = 0.6  # factor on the speed of a person who is missed, per keyframe
 # Seconds for which a missed person is tracked: by their pose; without one; if only the rarer passes find them.
 _POSED, _MISSED, _MISSED_RARELY_SEEN = 3, Fraction(1, 2), Fraction(11, 10)
@@ -140,10 +141,6 @@ class Detection:
             box, outlines, found.source, mask, colours_of(cells, inner if 2 * inner.sum() > mask.sum() else mask)
         )
 
-    @property
-    def centre(self) -> Float32Array:
-        return (self.box[:2] + self.box[2:4]) / 2
-
 
 @dataclass(eq=False)
 class Track:
@@ -225,7 +222,7 @@ class PeopleTracker:
         detections = [Detection.of(each, factors, cells) for each in found if each.box[4] >= _CONTINUE]
         for track in self._update(detections, _Poses(self._networks.pose, image, last), now):
             if track.detection.source == "second" and self._on_found is not None:
-                self._on_found(track.identity.number, now, track.box / np.tile(factors, 2))
+                self._on_found(track.identity.number, now, (track.box / np.tile(factors, 2)).astype(np.float32))
         for index in _pose_frames(group):
             if moving := [track for track in self._tracks if track.posed == now and not _is_at_rest(track, last)]:
                 poses = _Poses(self._networks.pose, ops.resize_image(ops.to_host(group[index].image), size), index)
@@ -256,14 +253,15 @@ class PeopleTracker:
         matches = _matched(continuity)
         for track, detection in matches.items():
             moved = _displacement(before[track], detection.box)
-            track.speed = (track.speed + 2 * moved / seconds) / 3
+            track.speed = track.speed + _RESPONSE * (moved / seconds - track.speed)
             track.detection, track.seen, track.shift = detection, now, np.zeros(2, np.float32)
             poses.update(track, moved, detections, now)
         new = []
         for detection in sorted(detections, key=lambda each: -each.box[4]):
-            if detection not in matches.values() and (track := self._start(detection, detections, poses, now, matches)):
-                matches[track] = detection
-                new.append(track)
+            started = None if detection in matches.values() else self._start(detection, detections, poses, now, matches)
+            if started is not None:
+                matches[started] = detection
+                new.append(started)
         for track in self._tracks:
             if track not in matches:
                 poses.extrapolate(track, seconds, list(matches.values()), now)

@@ -15,7 +15,7 @@ from .._core.concurrency import fork, share_of_cores
 from .._core.errors import OptionError
 from .._core.types import STRANGER, Clip, DeviceFloats, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.people import PersonDetector, Segmentation, overlap
-from ..people.body import FACE, TRUNK, box_of, head_of, is_certain, occupied, silhouette, torso_of
+from ..people.body import FACE, TRUNK, box_of, has_figure, head_of, is_certain, occupied, silhouette, torso_of
 from .following import Doubt
 from .region import Derived, Region, Seen
 from .template_saliency import TemplateSaliency
@@ -102,7 +102,7 @@ def _heads_and_bodies(
     small = -(-size[0] // _CELL), -(-size[1] // _CELL)
     points = (ops.pixel_grid(*small) + 0.5) * _CELL
     nearest = np.full(small, np.inf, np.float32)
-    people = [person for person in people if person.has_pose or not person.outlines]
+    people = [person for person in people if has_figure(person)]
     for person in people:
         distances = np.linalg.norm(points - person.joints[FACE, :2].mean(0), axis=-1) / torso_of(person.joints)
         nearest = np.minimum(nearest, distances)
