@@ -7,7 +7,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from motionveil._core.types import Float32Array
+from motionveil._core.types import STRANGER, Float32Array
 from motionveil.people.identity import Identities, Identity, colour_distance, colours_of
 
 from .test_tracks import BLUE, GREEN, RED
@@ -46,14 +46,26 @@ def test_doubt_spreads_and_nothing_is_learnt_meanwhile() -> None:
     one.confuse(two, Fraction(1))
     two.confuse(three, Fraction(2))
     assert (one.rivals, three.rivals) == ({2: 1}, {1: 2, 2: 2})
-    one.learn(dressed(GREEN))
+    one.learn(dressed(RED, RED, RED, RED, RED, GREEN), Fraction(3))
     np.testing.assert_array_equal(one.colours, dressed(RED))
 
 
 def test_a_section_forgets_numbers_but_not_lookalikes() -> None:
-    identities, view = Identities(), dressed(GREEN)
-    first = identities.identify(dressed(RED), Fraction(0), BOX, view, set())
-    identities.lose(first, Fraction(596), BOX, view, has_left=False)
+    identities = Identities()
+    identities.see(np.zeros((120, 400, 3), np.uint8))
+    identities.lose(identities.identify(dressed(RED), Fraction(0), BOX, set()), Fraction(596), BOX)
     identities.begin(1)
-    again = identities.identify(dressed(RED), Fraction(596), BOX, view, set())
+    again = identities.identify(dressed(RED), Fraction(596), BOX, set())
     assert (again.number, again.lookalikes) == (1001, frozenset({1}))
+    other = identities.identify(dressed(BLUE), Fraction(597), BOX, {1001})
+    assert not identities.lookalikes_of(other)
+    other.confuse(again, Fraction(598))
+    assert identities.lookalikes_of(other) == {1}
+
+
+def test_who_keeps_other_colours_may_be_a_stranger() -> None:
+    person = Identity(1, dressed(RED))
+    person.learn(dressed(BLUE), Fraction(0))
+    assert (person.unusual_since, person.rivals) == (0, {})
+    person.learn(dressed(BLUE), Fraction(2))
+    assert (person.unusual_since, person.rivals) == (None, {STRANGER: 2})

@@ -211,13 +211,15 @@ def test_people_in_the_same_clothes_who_stand_side_by_side_are_not_in_doubt() ->
     assert not any(each.rivals for each in World(lambda t: 180, lambda t: 212).found(40)[-1].values())
 
 
-def test_somebody_in_other_clothes_does_not_take_the_number_of_one_who_has_gone() -> None:
-    world = World(lambda t: 200 if t < 20 else None, lambda t: 200 if t > 40 else None, clothes=(RED, BLUE))
+@pytest.mark.parametrize("arrival", [20, 40])
+def test_somebody_in_other_clothes_does_not_take_the_number_of_one_who_has_gone(arrival: int) -> None:
+    world = World(lambda t: 200 if t < 20 else None, lambda t: 200 if t >= arrival else None, clothes=(RED, BLUE))
     assert set(world.people(60)[-1]) == {2}
 
 
-def test_who_returns_through_the_edge_of_the_frame_may_be_a_stranger() -> None:
-    (person,) = World(lambda t: None if 20 <= t < 45 else 16).found(60)[-1].values()
+@pytest.mark.parametrize(("before", "after"), [(16, 16), (16, 60), (60, 16)])
+def test_who_returns_through_the_edge_of_the_frame_may_be_a_stranger(before: int, after: int) -> None:
+    (person,) = World(lambda t: before if t < 20 else after if t >= 45 else None).found(60)[-1].values()
     assert (person.number, list(dict(person.rivals))) == (1, [STRANGER])
 
 
@@ -234,3 +236,21 @@ def test_a_cut_back_to_the_same_view_keeps_the_number() -> None:
 def test_after_a_cut_people_in_uniforms_or_in_other_places_are_lookalikes() -> None:
     assert {n: each.lookalikes for n, each in dialogue(RED, RED).items()} == {3: {1, 2}}
     assert {n: each.lookalikes for n, each in dialogue(RED, BLUE, place=200).items()} == {3: {1}}
+
+
+def test_somebody_who_is_not_detected_is_not_recognised() -> None:
+    found = World(lambda t: None if t == 20 else 200).found(30)
+    assert [frame[1].is_recognised for frame in found[16:26]] == [True, *[False] * 4, *[True] * 5]
+
+
+def test_boxes_without_an_area_in_the_frame_are_nobody() -> None:
+    world, boxes = World(), np.array([[10, 120, 30, 120, 0.9], [500, 10, 530, 110, 0.9]], np.float32)
+    assert not any(any(clip.people or ()) for clip in People(lambda frame: boxes, world.pose).stream(world.frames(9)))
+
+
+def test_numbers_outlast_sections_where_people_are_chosen() -> None:
+    world = World(lambda t: 60)
+    people = People(world.detect, world.pose).for_video(section=5)
+    for finder, number in ((people, 1001), (people.without_sections(), 1)):
+        *_, clip = finder.stream(world.frames(40))
+        assert [person.number for person in (clip.people or ())[-1]] == [number]

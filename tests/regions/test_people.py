@@ -153,7 +153,17 @@ def test_who_may_be_somebody_else_is_hidden_until_they_are_recognised(options: d
     clips = film(certain, in_doubt(1, rival), in_doubt(1, rival), certain)
     found = keeping(Heads(), **options, on_doubt=doubts.append).stream(clips)
     assert [float(each.max()) for each in found] == [1, 0, 0, 1]
-    assert [doubt.message for doubt in doubts] == ["person 1 is hidden from 1.0 s on, until they are recognised"]
+    reason = "as somebody else may have taken their place" if rival == STRANGER else "until they are recognised"
+    assert [doubt.message for doubt in doubts] == [f"person 1 is hidden from 1.0 s on, {reason}"]
+
+
+def test_a_click_on_one_of_two_who_may_be_each_other_does_not_show_the_other() -> None:
+    both = in_doubt(0)[0], person(2, 180)._replace(rivals=((1, 0.0),))
+    assert shown(keeping(Heads(), [1], picks=[Pick(180, 60)]), *both)[60, [60, 180]].tolist() == [0, 1]
+
+
+def test_who_is_not_recognised_is_hidden() -> None:
+    assert shown(keeping(Heads(), [1]), person(1, 60)._replace(is_recognised=False)).max() == 0
 
 
 def test_two_who_may_be_each_other_can_both_stay_visible() -> None:

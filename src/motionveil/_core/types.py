@@ -126,7 +126,7 @@ class Person(NamedTuple):
     """A person in a frame.
 
     Attributes:
-        number: From 1, unique in the video. The same in all frames of a scene, and after a cut back to the same view.
+        number: From 1, unique in the video. It stays the same while they are tracked, see `people.identity`.
         joints: (33, 4) float32: x, y and z in pixels of the frame, and visibility in [0, 1], 0 for estimated joints.
             Smaller z is nearer to the camera. The 33 joints are those of BlazePose in its order, from the nose to the
             toes.
@@ -137,6 +137,7 @@ class Person(NamedTuple):
         rivals: People with whom they may have been exchanged since they were last recognised: pairs of a number and
             the latest time at which that may have happened, in seconds.
         lookalikes: Numbers of earlier people who may be the same person, for example before a cut.
+        is_recognised: Whether they are detected, and have their usual colours.
     """
 
     number: int
@@ -146,6 +147,7 @@ class Person(NamedTuple):
     has_pose: bool = True
     rivals: tuple[tuple[int, float], ...] = ()
     lookalikes: frozenset[int] = frozenset()
+    is_recognised: bool = True
 
 
 @dataclass(frozen=True, repr=False)

@@ -459,6 +459,8 @@ def assemble(
         # Whole people are also covered by their poses. Heads and other parts depend on the flow alone.
         flow = flow.for_masks(sparse=any(isinstance(part, Everybody) for part in parts))
     people = people or People().for_video(section=section)
+    if any(isinstance(part, KeptPeople) for part in parts):
+        people = people.without_sections()
     return Selective(region, filler, flow, people if needs_people else None)
 
 

@@ -5,6 +5,7 @@ Colours are held in memory only.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 
@@ -20,12 +21,17 @@ _OPPONENT = np.array([[1, 1, 1], [1, -1, 0], [0.5, 0.5, -1]], np.float32).T / np
 _LEARNING_RATE = 0.15  # weight of the latest colours in the running average
 
 # Values of `colour_distance`.
-_SAME, _SIMILAR, _ALIKE = 0.25, 0.5, 0.45  # maximum: across a cut; of somebody who was lost nearby; of a lookalike
+_SAME, _ALIKE = 0.25, 0.45  # maximum across a cut, and of a lookalike
+_SIMILAR = 0.55  # maximum from the usual colours of a person
+DIFFERENT = 0.75  # minimum of two people who are certainly not the same
 _CLEARER, _CLEARER_SHARE = 0.08, 0.35  # by which colours must fit one of two people better: absolute, and of theirs
 
+_MAX_KNOWN = 2000  # people whose colours are remembered
+_BRIEF = 1  # seconds in which nobody else takes the place of a person
 _LOST_SECONDS, _LOST_SPEED = 4, 0.7  # for which a lost person keeps their number; their heights per second meanwhile
 _NEARBY = 0.4  # distance from their last position that needs no time, relative to their height
 _SAME_HEIGHT = 2.0  # maximum ratio of the heights of two boxes of one person
+_EDGE, _VIEW_STEP = 4, 16  # pixels: from the edge of a frame, to touch it; between the samples of its colours
 _CUT_SECONDS, _SAME_PLACE = 120, 0.5  # after a cut back to a view: maximum absence, and minimum IoU of their boxes
 
 
@@ -55,18 +61,27 @@ class Identity:
 
     Attributes:
         colours: The running average of `colours_of`.
-        rivals: See `Person`, as for `lookalikes`.
+        rivals: See `Person`; times by number.
+        lookalikes: See `Person`.
+        unusual_since: Time since which they have had other colours; None if they have their usual ones.
     """
 
     number: int
     colours: Float32Array
     rivals: dict[int, float] = field(default_factory=dict)
     lookalikes: frozenset[int] = frozenset()
+    unusual_since: Fraction | None = None
 
-    def learn(self, colours: Float32Array) -> None:
+    def learn(self, colours: Float32Array, time: Fraction) -> None:
         """Add their latest colours, unless those may be somebody else's."""
-        if self.rivals.keys() <= {STRANGER}:
-            self.colours = self.colours + np.float32(_LEARNING_RATE) * (colours - self.colours)
+        is_alone = self.rivals.keys() <= {STRANGER}
+        if colour_distance(colours, self.colours) < _SIMILAR:
+            self.unusual_since = None
+            self.colours = self.colours + is_alone * np.float32(_LEARNING_RATE) * (colours - self.colours)
+        elif self.unusual_since is None:
+            self.unusual_since = time
+        elif is_alone and time - self.unusual_since > _BRIEF:  # other light, other clothes, or somebody else
+            self.colours, self.unusual_since, self.rivals = colours, None, {STRANGER: float(time)}
 
     def fits_better(self, colours: Float32Array, other: Identity) -> bool:
         """Whether colours are clearly those of this person, and neither those of another nor a mixture of both."""
@@ -84,7 +99,7 @@ class Identity:
 class _Absent:
     """A person who is not seen any more, with the time, box (x0, y0, x1, y1) and scene of their last appearance.
 
-    view: `colours_of` the whole frame. has_left: whether they may have left the frame.
+    view: `colours_of` the whole frame.
     """
 
     identity: Identity
@@ -92,71 +107,86 @@ class _Absent:
     box: Float32Array
     scene: int
     view: Float32Array
-    has_left: bool
 
 
 class Identities:
     """Gives numbers to the people in one video, and recognises those who return."""
 
     def __init__(self) -> None:
-        self._count, self._scene = 0, 0
+        self._count, self._first, self._scene = 0, 1, 0  # the last number, and the first of the section
         self._known: dict[int, Identity] = {}
         self._absent: list[_Absent] = []
+        self._view, self._size = np.zeros(0, np.float32), (0, 0)
 
     def begin(self, section: int | None) -> None:
         """Begin a scene, or a section of a long video, whose numbers must not depend on earlier ones."""
         self._scene += 1
         if section is not None:
-            self._count, self._absent = _MAX_NUMBERS * section, []
+            self._count, self._absent = max(self._count, _MAX_NUMBERS * section), []
+            self._first = self._count + 1
 
-    def lose(
-        self, identity: Identity, time: Fraction, box: Float32Array, view: Float32Array, *, has_left: bool
-    ) -> None:
-        """Remember a person who is not seen any more, see `_Absent`."""
-        self._absent.append(_Absent(identity, time, box, self._scene, view, has_left))
+    def see(self, image: UInt8Array) -> None:
+        """Advance to the next keyframe, (h, w, 3). Boxes are in its pixels."""
+        some = image[::_VIEW_STEP, ::_VIEW_STEP]
+        self._view, self._size = colours_of(some, np.ones(some.shape[:2], bool)), (image.shape[1], image.shape[0])
 
-    def identify(
-        self, colours: Float32Array, time: Fraction, box: Float32Array, view: Float32Array, present: set[int]
-    ) -> Identity:
+    def lose(self, identity: Identity, time: Fraction, box: Float32Array) -> None:
+        """Remember a person who was last seen at this time, in this box (4,)."""
+        self._absent.append(_Absent(identity, time, box, self._scene, self._view))
+
+    def identify(self, colours: Float32Array, time: Fraction, box: Float32Array, present: set[int]) -> Identity:
         """The identity of a person who appears: that of an absent one if place and colours agree, or a new one.
 
         present: numbers of the people who are seen at the same time.
         """
         self._absent = [each for each in self._absent if time - each.time <= _CUT_SECONDS]
-        possible = [each for each in self._absent if self._may_be(each, colours, time, box, view)]
+        possible = [each for each in self._absent if self._may_be(each, colours, time, box)]
         if not possible:
             self._count += 1
             lookalikes = frozenset(self._alike(colours, _ALIKE) - present)
             self._known[self._count] = Identity(self._count, colours, lookalikes=lookalikes)
+            if len(self._known) > _MAX_KNOWN:
+                del self._known[min(self._known.keys() - present)]
             return self._known[self._count]
         best = min(possible, key=lambda each: colour_distance(colours, each.identity.colours))
         self._absent.remove(best)
         for other in possible:
             if other is not best:
                 best.identity.confuse(other.identity, time)
-        if best.has_left and best.scene == self._scene:  # anybody in the same clothes may have come in
-            best.identity.rivals[STRANGER] = float(time)
+        is_at_edge = any(min(*each[:2], *(self._size - each[2:4])) < _EDGE for each in (box, best.box))
+        if is_at_edge and best.scene == self._scene and time - best.time > _BRIEF:
+            best.identity.rivals[STRANGER] = float(time)  # anybody in the same clothes may have come in
         return best.identity
 
-    def share_doubts(self, identity: Identity, time: Fraction) -> None:
-        """If a person who is seen may be somebody else, that one may be them."""
-        for number in identity.rivals.keys() - {STRANGER}:
-            self._known[number].rivals.setdefault(identity.number, float(time))
+    def recognise(self, seen: Sequence[tuple[Identity, Float32Array]], time: Fraction) -> None:
+        """Drop the rivals of the people in a keyframe whom their colours rule out, and learn these."""
+        for identity, _ in seen:
+            for rival in self._rivals_of(identity):  # if one may be the other, the other may be the one
+                rival.rivals.setdefault(identity.number, float(time))
+        for identity, colours in seen:
+            for rival in self._rivals_of(identity):
+                if identity.fits_better(colours, rival):
+                    del identity.rivals[rival.number]
+        for identity, colours in seen:
+            identity.learn(colours, time)
 
-    def recognise(self, identity: Identity, colours: Float32Array) -> None:
-        """Drop the rivals of a person whom their latest colours rule out."""
-        for number in identity.rivals.keys() - {STRANGER}:
-            if identity.fits_better(colours, self._known[number]):
-                del identity.rivals[number]
+    def lookalikes_of(self, identity: Identity) -> frozenset[int]:
+        """The lookalikes of a person, and of all whom they may be."""
+        return identity.lookalikes.union(*(each.lookalikes for each in self._rivals_of(identity)))
 
-    def _may_be(
-        self, absent: _Absent, colours: Float32Array, time: Fraction, box: Float32Array, view: Float32Array
-    ) -> bool:
+    def _rivals_of(self, identity: Identity) -> list[Identity]:
+        return [self._known[number] for number in identity.rivals if number in self._known]
+
+    def _may_be(self, absent: _Absent, colours: Float32Array, time: Fraction, box: Float32Array) -> bool:
         distance = colour_distance(colours, absent.identity.colours)
         if absent.scene != self._scene:
-            # Colours cannot tell people in uniforms apart. Those get new numbers.
-            is_same_view = colour_distance(view, absent.view) < _SAME and overlap(box, absent.box[None]) >= _SAME_PLACE
-            return bool(is_same_view and distance < _SAME and self._alike(colours, _SAME) == {absent.identity.number})
+            if max(distance, colour_distance(self._view, absent.view)) >= _SAME:
+                return False
+            # Colours cannot tell people in uniforms apart. Once two were seen, all get new numbers.
+            is_unique = {each for each in self._alike(colours, _SAME) if each >= self._first} == {
+                absent.identity.number
+            }
+            return is_unique and bool(overlap(box, absent.box[None])[0] >= _SAME_PLACE)
         shorter, taller = sorted(float(max(each[2:4] - each[:2])) for each in (box, absent.box))
         moved = float(np.linalg.norm(box[:2] + box[2:4] - absent.box[:2] - absent.box[2:4])) / 2
         seconds = float(time - absent.time)

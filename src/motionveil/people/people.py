@@ -25,6 +25,7 @@ from ..detection.frames import groups_of, per_clip
 from .tracking import DETECTION_INTERVAL, Detector, FramePeople, OnFound, PeopleNetworks, PeopleTracker, Pose
 
 _FORMAT = "motionveil-people-5"
+_FOREVER = 1e12  # seconds
 _TOLERANCE = Fraction(1, 200)  # timestamp tolerance when a frame is re-read, in seconds
 
 
@@ -65,6 +66,10 @@ class People:
         other = copy(self)
         other._section, other._on_found = section, on_found
         return other
+
+    def without_sections(self) -> People:
+        """A copy whose numbers last from the first frame to the last, however long a video is."""
+        return self.for_video(section=_FOREVER, on_found=self._on_found)
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Clip]:
         """Set `people` and `hints` of clips (with `flow_to_previous`). Reads a fifth of a second ahead."""
@@ -146,7 +151,7 @@ class KnownPeople(People):
         outlines, ends, outline_indices = _deduplicated([outline for each in people for outline in each.outlines], 2)
         described = [
             (each.number, [outline_indices[id(outline)] for outline in each.outlines], each.has_pose, each.rivals,
-             sorted(each.lookalikes))
+             sorted(each.lookalikes), each.is_recognised)
             for each in people
         ]  # fmt: skip
         data = io.BytesIO()
@@ -177,9 +182,9 @@ class KnownPeople(People):
                 everybody = [
                     Person(
                         number, joints, tuple(outlines[index] for index in shown), None, has_pose,
-                        tuple(map(tuple, rivals)), frozenset(lookalikes),
+                        tuple(map(tuple, rivals)), frozenset(lookalikes), is_recognised,
                     )
-                    for (number, shown, has_pose, rivals, lookalikes), joints in zip(
+                    for (number, shown, has_pose, rivals, lookalikes, is_recognised), joints in zip(
                         json.loads(data["people"].tobytes()), data["joints"], strict=True
                     )
                 ]  # fmt: skip

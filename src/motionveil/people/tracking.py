@@ -17,7 +17,7 @@ from .._core.types import Float32Array, Person, UInt8Array
 from ..detection.frames import Frame
 from ..detection.people import Body, PersonDetector, PoseEstimator, Segmentation, Square, overlap
 from .body import JOINTS, TRUNK, box_of, pose_distance, silhouette, stabilised, torso_of, upright_in
-from .identity import Identities, Identity, colour_distance, colours_of
+from .identity import DIFFERENT, Identities, Identity, colour_distance, colours_of
 
 # Detection.
 DETECTION_INTERVAL = Fraction(1, 5)  # seconds between keyframes
@@ -93,23 +93,24 @@ class PeopleNetworks:
 
 def _listed(found: Segmentation | Float32Array, frame: UInt8Array, source: str) -> list[Found]:
     if not isinstance(found, Segmentation):
-        return [Found(box, (), source) for box in found]
+        limits = [*frame.shape[1::-1] * 2, 1]
+        return [Found(box, (), source) for box in found.clip(0, np.array(limits, np.float32))]
     size = frame.shape[0], frame.shape[1]
     return [Found(box, found.outlines(index, size), source) for index, box in enumerate(found.boxes)]
 
 
 def _joined(found: list[Found], more: list[Found]) -> list[Found]:
-    """Add the results of another pass. Of a person whom both have found, the higher score counts."""
+    """Add the results of another pass. For people whom both have found, they replace weak results only."""
     joined, boxes = list(found), np.array([each.box for each in found], np.float32).reshape(-1, 5)
     for new in more:
         overlaps = overlap(new.box, boxes)
         if overlaps.max(initial=0) < _SAME_BOX:
             joined.append(new)
-        elif new.box[4] > (known := joined[index := int(overlaps.argmax())]).box[4]:
-            # Each detection stands for one person only, so that a neighbour is not merged with it too.
-            is_clear = known.box[4] >= _START_WITHOUT_POSE
-            joined[index] = known if is_clear else new._replace(outlines=new.outlines or known.outlines)
-            boxes[index, :4] = 0
+            continue
+        index = int(overlaps.argmax())
+        if boxes[index, 4] < min(new.box[4], _START_WITHOUT_POSE):
+            joined[index] = new._replace(outlines=new.outlines or found[index].outlines)
+        boxes[index] = 0  # so that a neighbour is not taken for the same person too
     return joined
 
 
@@ -118,7 +119,9 @@ class Detection:
     """A person in a keyframe, in pixels of the image in which people are tracked.
 
     Attributes:
-        box: See `Found`, as for `outlines` and `source`.
+        box: (5,), with the score.
+        outlines: See `Person`.
+        source: The pass that found them: usual, small or second.
         mask: (h, w), their cells.
         colours: See `colours_of`.
     """
@@ -198,13 +201,13 @@ class PeopleTracker:
         self._tracks: list[Track] = []
         self._due = {"small": Fraction(0), "second": Fraction(0)}  # times of the next passes
         self._hints = np.zeros((0, 5), np.float32)
-        self._time, self._view = Fraction(0), np.zeros(0, np.float32)  # of the last keyframe
+        self._time = Fraction(0)  # of the last keyframe
 
     def advance(self, group: Sequence[Frame]) -> list[FramePeople]:
         """Return the people in each frame of a group. They are detected in its last frame."""
         last, now = len(group) - 1, group[-1].pts
         if group[0].begins:
-            self._end(self._tracks, (0, 0))
+            self._end(self._tracks)
             self._identities.begin(group[0].section)
             self._due, self._hints = dict.fromkeys(self._due, now), self._hints[:0]
         # Planar frames are converted before they are resized, so that numbers do not depend on how a video is read.
@@ -214,12 +217,16 @@ class PeopleTracker:
         factors = np.array([size[1] / frame.shape[1], size[0] / frame.shape[0]], np.float32)
         image = ops.resize_image(frame, size)
         cells = ops.resize_image(image, (-(-size[0] // _CELL), -(-size[1] // _CELL)))
-        self._view = colours_of(cells[::4, ::4], np.ones(cells.shape[:2], bool)[::4, ::4])
+        self._identities.see(image)
 
         found = self._detect(frame, now)
         boxes = np.array([each.box for each in found], np.float32).reshape(-1, 5)
         hints, self._hints = np.concatenate([self._hints, boxes]), boxes
-        detections = [Detection.of(each, factors, cells) for each in found if each.box[4] >= _CONTINUE]
+        detections = [
+            Detection.of(each, factors, cells)
+            for each in found
+            if each.box[4] >= _CONTINUE and (each.box[2:4] - each.box[:2]).min() >= 1
+        ]
         for track in self._update(detections, _Poses(self._networks.pose, image, last), now):
             if track.detection.source == "second" and self._on_found is not None:
                 self._on_found(track.identity.number, now, (track.box / np.tile(factors, 2)).astype(np.float32))
@@ -228,8 +235,8 @@ class PeopleTracker:
                 poses = _Poses(self._networks.pose, ops.resize_image(ops.to_host(group[index].image), size), index)
                 for track in moving:
                     poses.interpolate(track)
-        people = [_described(track, last, now, factors) for track in self._tracks]
-        self._end([track for track in self._tracks if last not in track.joints], size)
+        people = [_described(track, self._identities, last, now, factors) for track in self._tracks]
+        self._end([track for track in self._tracks if last not in track.joints])
         for track in self._tracks:
             track.joints = {-1: track.joints[last]}
         self._time = now
@@ -284,7 +291,7 @@ class PeopleTracker:
         if joints is None and detection.box[4] < _START_WITHOUT_POSE:
             return None
         present = {track.identity.number for track in seen}
-        identity = self._identities.identify(detection.colours, now, detection.box[:4], self._view, present)
+        identity = self._identities.identify(detection.colours, now, detection.box[:4], present)
         track = Track(identity, detection, now, posed=None if joints is None else now, searched=now)
         poses.add(track, upright_in(detection.box) if joints is None else joints)
         return track
@@ -306,7 +313,7 @@ class PeopleTracker:
             crossed, straight = fit(one, other) + fit(other, one), fit(one, one) + fit(other, other)
             is_near = crossed > 0 and taller < _SAME_SIZE * shorter
             is_odd = looks_like(one, other) or looks_like(other, one)
-            if is_near and (is_odd or crossed > max(straight - _AMBIGUOUS, _AMBIGUOUS)):
+            if (is_near and is_odd) or crossed > max(straight - _AMBIGUOUS, _AMBIGUOUS):
                 one.identity.confuse(other.identity, now)
             for behind, front in ((one, other), (other, one)):
                 if is_near and behind not in matches and fit(behind, front) > _OCCLUDED:
@@ -318,18 +325,12 @@ class PeopleTracker:
                 one.identity, other.identity = other.identity, one.identity
                 one.identity.confuse(other.identity, now)
                 exchanged |= {one, other}
-        for track in matches:
-            self._identities.share_doubts(track.identity, now)
-        for track in matches.keys() - exchanged:
-            self._identities.recognise(track.identity, track.detection.colours)
-            track.identity.learn(track.detection.colours)
+        seen = [(track.identity, detection.colours) for track, detection in matches.items() if track not in exchanged]
+        self._identities.recognise(seen, now)
 
-    def _end(self, tracks: Sequence[Track], size: tuple[int, int]) -> None:
-        """End tracks. size: (height, width) of the image."""
+    def _end(self, tracks: Sequence[Track]) -> None:
         for track in tracks:
-            left, _, right, _ = track.detection.box[:4]
-            has_left = bool(min(left, size[1] - right) < _CELL)
-            self._identities.lose(track.identity, track.seen, track.detection.box[:4], self._view, has_left=has_left)
+            self._identities.lose(track.identity, track.seen, track.detection.box[:4])
         self._tracks = [track for track in self._tracks if track not in tracks]
 
 
@@ -345,11 +346,13 @@ def _continuity(track: Track, detection: Detection) -> float:
 
 def _matched(continuity: dict[tuple[Track, Detection], float]) -> dict[Track, Detection]:
     """Assign detections to tracks greedily: by place, colours and score."""
-    scores = {
-        (track, detection): value + 1 - 1.2 * colour_distance(detection.colours, track.identity.colours)
-        for (track, detection), value in continuity.items()
-        if value >= _MIN_CONTINUITY
-    }
+    scores = {}
+    for (track, detection), value in continuity.items():
+        if (
+            value >= _MIN_CONTINUITY
+            and (distance := colour_distance(detection.colours, track.identity.colours)) < DIFFERENT
+        ):
+            scores[track, detection] = value + 1 - 1.2 * distance
     matches: dict[Track, Detection] = {}
     for track, detection in sorted(scores, key=lambda pair: -scores[pair] - 0.5 * float(pair[1].box[4])):
         if scores[track, detection] >= _MIN_MATCH and track not in matches and detection not in matches.values():
@@ -380,7 +383,9 @@ def _pose_frames(group: Sequence[Frame]) -> list[int]:
     return found
 
 
-def _described(track: Track, last: int, now: Fraction, factors: Float32Array) -> dict[int, Person]:
+def _described(
+    track: Track, identities: Identities, last: int, now: Fraction, factors: Float32Array
+) -> dict[int, Person]:
     """A person in the frames of a group that their track spans, by index, in pixels of the frame. Sets `earlier`."""
     identity, earlier = track.identity, track.earlier
     outlines = tuple(each / factors for each in track.detection.outlines)
@@ -388,7 +393,8 @@ def _described(track: Track, last: int, now: Fraction, factors: Float32Array) ->
         outlines = () if track.posed is not None else tuple(each + track.shift / factors for each in outlines)
     person = Person(
         identity.number, np.zeros(0, np.float32), outlines, None, track.posed is not None,
-        tuple(sorted(identity.rivals.items())), identity.lookalikes,
+        tuple(sorted(identity.rivals.items())), identities.lookalikes_of(identity),
+        is_recognised=identity.unusual_since is None and (track.seen == now or track.detection.source != "usual"),
     )  # fmt: skip
     between, track.earlier = person, person
     if earlier is not None:
@@ -436,7 +442,8 @@ class _Poses:
         expected = _shifted(track.joints[-1], track.speed * seconds)
         if track.posed is not None and now - track.seen <= _POSED:
             body = self._pose(self._image, Square.of(expected))
-            if self._is_new(body) and sum(_share_on(body.joints, each.mask) for each in others) < 0.5:
+            is_theirs = self._is_new(body) and pose_distance(body.joints, expected) < 2 * _SAME_POSE
+            if is_theirs and sum(_share_on(body.joints, each.mask) for each in others) < 0.5:
                 moved = (body.joints - expected)[TRUNK, :2].mean(0)
                 track.shift, track.speed, track.posed = track.shift + moved, track.speed + moved / seconds / 2, now
                 self.add(track, stabilised(body.joints, track.joints[-1]))
@@ -458,7 +465,8 @@ class _Poses:
     def search(self, detection: Detection, everybody: Sequence[Detection]) -> Float32Array | None:
         """The joints of a person without an earlier pose; None if there are none. Others are painted over."""
         image, box = self._image, detection.box
-        near = [each.mask for each in everybody if each is not detection and overlap(box, each.box[None])[0] > 0]
+        around = ops.dilate_mask(detection.mask, 2)
+        near = [each.mask for each in everybody if each is not detection and (each.mask & around).any()]
         if near:
             others = (ops.dilate_mask(np.any(near, axis=0), 1) & ~detection.mask).astype(np.float32)
             image = ops.inpaint(image, ops.resize_map(others, (image.shape[0], image.shape[1])) > 0.3, _PAINTED_SIDE)

@@ -82,7 +82,7 @@ def list_people(
     found: dict[int, tuple[float, Appearance]] = {}
     rivals = defaultdict[int, dict[int, float]](dict)
     with Run(source, window or Window(), planar=True, on_progress=on_progress) as run, run.stages:
-        finder = people or People(still=run.info.is_image)
+        finder = (people or People(still=run.info.is_image)).without_sections()
         for clip in run.stages(finder.stream(with_motion(run.stages(run.reader), Cuts()))):
             for frame, time, present in zip(clip.frames, clip.pts, clip.people or (), strict=True):
                 for person in present:
@@ -152,7 +152,7 @@ def _add(found: dict[int, tuple[float, Appearance]], person: Person, frame: Devi
     left, top, right, bottom = (round(float(value)) for value in box_of(person.joints, frame))
     quality = float((bottom - top) * person.joints[:, 3].mean())
     best, before = found.get(person.number, (-1.0, None))
-    if before is not None and (quality <= 1.05 * best or person.rivals):
+    if before is not None and (quality <= 1.05 * best or person.rivals or not person.is_recognised):
         found[person.number] = best, replace(before, end=time)
     elif right - left >= 4 and bottom - top >= 4:
         picture = np.array(ops.to_host(frame)[top:bottom, left:right])

@@ -193,7 +193,7 @@ class KeptPeople(Derived):
 
 def may_be_visible(person: Person, numbers: Collection[int], *, others: bool = False) -> bool:
     """Whether a person is certainly one of `numbers`; with `others`, certainly none of them."""
-    possible = {person.number, *dict(person.rivals)}
+    possible = {person.number, *dict(person.rivals), *(() if person.is_recognised else (STRANGER,))}
     if others:
         return STRANGER not in possible and (possible | person.lookalikes).isdisjoint(numbers)
     return possible <= set(numbers)
@@ -216,18 +216,23 @@ class _Selection:
             person = _person_at(pick, people, size)
             self._picked[person.number] = person, inf if pick.end is None else pick.end
         self._picked = {number: each for number, each in self._picked.items() if time < each[1]}
-        numbers, others, kept = {*self._region.numbers, *self._picked}, self._region.others, []
-        for person in (each for each in people if (each.number in numbers) != others):
+        # Who was picked while in doubt may be anybody, and tells nothing of other people with doubtful numbers.
+        certain = {*self._region.numbers, *(number for number, (each, _) in self._picked.items() if not each.rivals)}
+        others, kept = self._region.others, []
+        for person in people:
+            numbers = {*certain, person.number} if person.number in self._picked else certain
+            if (person.number in numbers) == others:
+                continue
             if person.number in self._picked and (earlier := self._picked[person.number][0].rivals):
-                # The user has identified them, whatever their number. After another meeting, that may not hold.
-                if not set(person.rivals) <= set(earlier):
-                    del self._picked[person.number]
-                else:
+                if set(person.rivals) <= set(earlier):
                     person = person._replace(rivals=())
+                else:  # another meeting
+                    numbers = certain
+                    del self._picked[person.number]
             if may_be_visible(person, numbers, others=others):
                 kept.append(person)
                 self._in_doubt.discard(person.number)
-            elif person.number not in self._in_doubt:
+            elif person.number not in self._in_doubt and (person.rivals or is_certain(person.joints)):
                 self._in_doubt.add(person.number)
                 self._report(person, time)
         return kept
@@ -244,6 +249,8 @@ class _Selection:
             left, top, right, bottom = (max(0, round(float(value))) for value in box_of(person.joints))
             hidden = f"person {person.number} is hidden from {float(time):.1f} s on"
             message = f"{hidden}, until they are recognised"
+            if STRANGER in dict(person.rivals):
+                message = f"{hidden}, as somebody else may have taken their place"
             if self._region.others and (same := person.lookalikes & self._region.numbers):
                 message = f"{hidden}, as they may be person {min(same)}"
             self._region.on_doubt(Doubt(time, (left, top, right - left, bottom - top), message))
