@@ -254,3 +254,15 @@ def test_numbers_outlast_sections_where_people_are_chosen() -> None:
     for finder, number in ((people, 1001), (people.without_sections(), 1)):
         *_, clip = finder.stream(world.frames(40))
         assert [person.number for person in (clip.people or ())[-1]] == [number]
+
+
+def test_somebody_whose_silhouette_swallows_an_unknown_neighbour_is_not_recognised() -> None:
+    world = World(lambda t: 200, lambda t: 225 if 10 < t < 24 else None, clothes=(RED, BLUE))
+
+    def merged(frame: UInt8Array) -> Segmentation:
+        boxes, _, somebody = world.detect(frame)
+        return Segmentation(np.array([[*boxes[0, :2], *boxes[-1, 2:]]]), somebody[None], somebody)
+
+    clips = People(merged, world.pose).stream(world.frames(33))
+    found = [person for clip in clips for (person,) in clip.people or ()]
+    assert [found[t].is_recognised for t in (8, 12, 20, 32)] == [True, False, False, True]

@@ -38,7 +38,7 @@ def dropped(saliency: Float32Array, parts: Float32Array, hints: Float32Array) ->
 def test_specks_need_a_hint_of_somebody() -> None:
     speck = map_with((20, 30, 24, 34))
     np.testing.assert_array_equal(dropped(speck, PARTS, NOBODY), speck > 0)
-    for score, stays in ((0.05, False), (0.2, True)):
+    for score, stays in ((0.05, False), (0.3, True)):
         assert dropped(speck, PARTS, box(110, 70, 150, 110, score)).any() != stays
     # A box elsewhere is no hint.
     assert dropped(speck, PARTS, box(300, 70, 340, 110, 0.9)).any()
@@ -68,11 +68,11 @@ def test_who_shows_a_torso_and_legs_stays() -> None:
     assert not dropped(speck, parts, NOBODY).any()
 
 
-def test_less_evidence_is_needed_where_somebody_was_detected() -> None:
+def test_less_evidence_is_needed_where_somebody_small_was_detected() -> None:
     nothing, far, near = map_with(), box(100, 80, 112, 110, 0.5), box(200, 20, 280, 180, 0.5)
     hints = np.concatenate([far, near, box(0, 0, 40, 40, 0.1)])
     gain = agreement(nothing, PARTS, (), hints, SIZE, COVERAGE)
-    assert gain[24, 26] > gain[24, 60] > 1
-    assert gain[5, 5] == gain[45, 95] == 1
-    known = Person(1, upright_in(near[0])[:33])
-    assert agreement(nothing, PARTS, [known], NOBODY, SIZE, COVERAGE)[24, 60] > 1
+    assert gain[24, 26] > 1
+    assert gain[5, 5] == gain[45, 95] == gain[24, 60] == 1
+    known = Person(1, upright_in(far[0])[:33])
+    assert agreement(nothing, PARTS, [known], NOBODY, SIZE, COVERAGE)[24, 26] > 1

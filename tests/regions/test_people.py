@@ -91,12 +91,19 @@ def test_somebody_who_is_neither_detected_nor_tracked_stays_hidden_beside_them()
         for other in ((0, 0), (76, 84))
     )
     assert alone[60, 80] == 1
-    assert beside[:, 75:].max() == 0
+    assert beside[:, 78:].max() == beside[70:, 75:].max() == 0  # but for a hand
     assert beside[60, 56] == 1
 
 
 def test_two_who_are_segmented_as_one_are_both_hidden() -> None:
     assert shown(keeping(Heads(), [1], detector=segmenting((44, 96))), person(1, 60), person(2, 80)).max() == 0
+
+
+def test_somebody_who_has_vanished_behind_them_may_be_part_of_their_mask() -> None:
+    alone, both = (person(1, 60),), (person(1, 60), person(2, 80))
+    found = keeping(Heads(), [1], detector=segmenting((44, 92))).stream(film(alone, both, *[alone] * 5))
+    shares = [each[0, 50, [60, 88]].tolist() for each in found]
+    assert shares[:1] + shares[2:] == [[1, 1], [1, 0], [1, 0], [1, 0], [1, 1], [1, 1]]
 
 
 def test_a_second_head_on_their_silhouette_stays_hidden() -> None:
@@ -121,7 +128,7 @@ def test_everybody_is_covered_whole_but_for_what_is_behind_something() -> None:
     standing_there, at_a_table = person(1, 60), person(2, 180)
     at_a_table.joints[25:, 3] = 0.1
     found = shown(Everybody(), standing_there, at_a_table)
-    assert found[12:108, 54].min() == 1
+    assert found[14:108, 54].min() == 1
     assert found[20:60, 180].min() == 1
     assert found[95:, 150:210].max() == 0
     assert found[:, 100:130].max() == 0

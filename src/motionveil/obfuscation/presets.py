@@ -131,7 +131,7 @@ _PAPER = Preset(
 _SECURE = Preset(
     name="secure",
     coverage=Coverage(
-        combine="max", thresholds=(0.25, 0.37), sure=0.7, head_gain=1.7, margin=0.01, head_margin=0.2, hold=1.0,
+        combine="max", thresholds=(0.25, 0.37), sure=0.7, head_gain=1.7, margin=0.01, head_margin=0.15, hold=1.0,
         look_back=0.5, keyframe_every=9, keyframe_seconds=0.3, surprise=0.001, sweep_seconds=4.0,
     ),
     feature_options={"short_side": 448, "levels": 2},

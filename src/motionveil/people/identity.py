@@ -22,7 +22,7 @@ _LEARNING_RATE = 0.15  # weight of the latest colours in the running average
 
 # Values of `colour_distance`.
 _SAME, _ALIKE = 0.25, 0.45  # maximum across a cut, and of a lookalike
-_SIMILAR = 0.55  # maximum from the usual colours of a person
+_SIMILAR, _USUAL = 0.55, 0.3  # maximum from the usual colours of a person, and the same once there is a doubt
 DIFFERENT = 0.75  # minimum of two people who are certainly not the same
 _CLEARER, _CLEARER_SHARE = 0.08, 0.35  # by which colours must fit one of two people better: absolute, and of theirs
 
@@ -75,13 +75,17 @@ class Identity:
     def learn(self, colours: Float32Array, time: Fraction) -> None:
         """Add their latest colours, unless those may be somebody else's."""
         is_alone = self.rivals.keys() <= {STRANGER}
-        if colour_distance(colours, self.colours) < _SIMILAR:
+        if colour_distance(colours, self.colours) < (_SIMILAR if self.unusual_since is None else _USUAL):
             self.unusual_since = None
             self.colours = self.colours + is_alone * np.float32(_LEARNING_RATE) * (colours - self.colours)
         elif self.unusual_since is None:
-            self.unusual_since = time
+            self.suspect(time)
         elif is_alone and time - self.unusual_since > _BRIEF:  # other light, other clothes, or somebody else
             self.colours, self.unusual_since, self.rivals = colours, None, {STRANGER: float(time)}
+
+    def suspect(self, time: Fraction) -> None:
+        """Doubt that they are alone in their silhouette, until they have their usual colours."""
+        self.unusual_since = time if self.unusual_since is None else self.unusual_since
 
     def fits_better(self, colours: Float32Array, other: Identity) -> bool:
         """Whether colours are clearly those of this person, and neither those of another nor a mixture of both."""

@@ -16,7 +16,7 @@ from .._core.concurrency import share_of_cores
 from .._core.types import Float32Array, Person, UInt8Array
 from ..detection.frames import Frame
 from ..detection.people import Body, PersonDetector, PoseEstimator, Segmentation, Square, overlap
-from .body import JOINTS, TRUNK, box_of, pose_distance, silhouette, stabilised, torso_of, upright_in
+from .body import JOINTS, TRUNK, box_of, occupied, pose_distance, silhouette, stabilised, torso_of, upright_in
 from .identity import DIFFERENT, Identities, Identity, colour_distance, colours_of
 
 # Detection.
@@ -33,17 +33,19 @@ _START, _START_WITHOUT_POSE = 0.3, 0.45  # and to start one
 _MIN_CONTINUITY, _MIN_MATCH = 0.05, 0.4
 _AMBIGUOUS = 0.25  # by how much two tracks must fit their own detections better than each other's
 _OCCLUDED = 0.15  # by how much a missed person must fit the detection of another to be behind them
+_GROWTH, _CHANGE = 1.4, 0.4  # of the width and the colours of a silhouette that has merged with another
 _SAME_SIZE = 1.8  # maximum ratio of the heights of two people who may be confused
 _RESPONSE = np.float32(2 / 3)  # weight of the latest motion in the speed of a person
 _DAMPING = 0.6  # factor on the speed of a person who is missed, per keyframe
-# Seconds for which a missed person is tracked: by their pose; without one; if only the rarer passes find them.
-_POSED, _MISSED, _MISSED_RARELY_SEEN = 3, Fraction(1, 2), Fraction(11, 10)
+# Seconds for which a missed person is tracked, by the pass that found them: without a pose, and with one.
+_HELD, _HELD_WITH_POSE = {"usual": 0.5, "small": 1.1, "second": 1.1}, {"usual": 1.5, "small": 3.3, "second": 3.3}
 
 # Poses.
 _POSE_INTERVAL, _RETRY = Fraction(1, 10), 1  # seconds between poses, and between searches for one that was not found
 _MIN_CERTAINTY = 0.5  # of a pose
 _SAME_POSE = 0.4  # maximum `pose_distance` of two poses of the same person
 _REST = 0.08  # maximum motion of all joints between two keyframes of a person at rest, relative to a torso
+_PART, _SLEEVES = 0.7, 0.1  # minimum fraction of a part of somebody on their limbs; margin around these, in torsos
 _CUT_OFF = 0.9  # relative to the frame's height: boxes that end below are cut off by the frame
 _PAINTED_SIDE = 60  # short side in pixels at which people are painted over
 
@@ -259,6 +261,8 @@ class PeopleTracker:
         continuity = {(track, each): _continuity(track, each) for track in self._tracks for each in detections}
         matches = _matched(continuity)
         for track, detection in matches.items():
+            if _has_merged(track.detection, detection):
+                track.identity.suspect(now)
             moved = _displacement(before[track], detection.box)
             track.speed = track.speed + _RESPONSE * (moved / seconds - track.speed)
             track.detection, track.seen, track.shift = detection, now, np.zeros(2, np.float32)
@@ -285,10 +289,10 @@ class PeopleTracker:
         seen: dict[Track, Detection],
     ) -> Track | None:
         """Start a track, unless the detection is too weak. seen: the tracks that are detected in this frame."""
-        if detection.box[4] < _START:
+        if detection.box[4] < (_START if detection.source == "usual" else _START_WITHOUT_POSE):
             return None
         joints = poses.search(detection, everybody)
-        if joints is None and detection.box[4] < _START_WITHOUT_POSE:
+        if joints is None and (detection.box[4] < _START_WITHOUT_POSE or poses.explain(detection)):
             return None
         present = {track.identity.number for track in seen}
         identity = self._identities.identify(detection.colours, now, detection.box[:4], present)
@@ -313,12 +317,9 @@ class PeopleTracker:
             crossed, straight = fit(one, other) + fit(other, one), fit(one, one) + fit(other, other)
             is_near = crossed > 0 and taller < _SAME_SIZE * shorter
             is_odd = looks_like(one, other) or looks_like(other, one)
-            if (is_near and is_odd) or crossed > max(straight - _AMBIGUOUS, _AMBIGUOUS):
+            is_occluded = (one not in matches or other not in matches) and crossed > _OCCLUDED
+            if (is_near and (is_odd or is_occluded)) or crossed > max(straight - _AMBIGUOUS, _AMBIGUOUS):
                 one.identity.confuse(other.identity, now)
-            for behind, front in ((one, other), (other, one)):
-                if is_near and behind not in matches and fit(behind, front) > _OCCLUDED:
-                    # The one in front is not in doubt until both are seen again.
-                    behind.identity.rivals[front.identity.number] = float(now)
             are_rivals = other.identity.number in one.identity.rivals or one.identity.number in other.identity.rivals
             agree = all(looks_like(a, b) or a not in matches for a, b in ((one, other), (other, one)))
             if are_rivals and is_odd and agree and not exchanged & {one, other}:
@@ -358,6 +359,13 @@ def _matched(continuity: dict[tuple[Track, Detection], float]) -> dict[Track, De
         if scores[track, detection] >= _MIN_MATCH and track not in matches and detection not in matches.values():
             matches[track] = detection
     return matches
+
+
+def _has_merged(before: Detection, now: Detection) -> bool:
+    """Whether a silhouette has grown sideways and changed colour, as if it included somebody else."""
+    is_entering = before.mask[:, [0, -1]].any()
+    is_wider = now.mask.sum() / now.mask.any(1).sum() > _GROWTH * before.mask.sum() / before.mask.any(1).sum()
+    return bool(is_wider and not is_entering and colour_distance(before.colours, now.colours) > _CHANGE)
 
 
 def _displacement(before: Float32Array, now: Float32Array) -> Float32Array:
@@ -431,7 +439,7 @@ class _Poses:
             joints, track.searched = self.search(track.detection, everybody), now
         if joints is not None:
             track.posed = now
-        elif track.posed is not None and now - track.posed <= _MISSED:
+        elif track.posed is not None and now - track.posed <= _HELD["usual"]:
             joints = expected
         else:
             joints, track.posed = upright_in(track.detection.box), None
@@ -440,7 +448,7 @@ class _Poses:
     def extrapolate(self, track: Track, seconds: np.float32, others: Sequence[Detection], now: Fraction) -> None:
         """Follow a person whom the detector has missed: by their pose, or for a moment by their speed."""
         expected = _shifted(track.joints[-1], track.speed * seconds)
-        if track.posed is not None and now - track.seen <= _POSED:
+        if track.posed is not None and now - track.seen <= _HELD_WITH_POSE[track.detection.source]:
             body = self._pose(self._image, Square.of(expected))
             is_theirs = self._is_new(body) and pose_distance(body.joints, expected) < 2 * _SAME_POSE
             if is_theirs and sum(_share_on(body.joints, each.mask) for each in others) < 0.5:
@@ -448,8 +456,7 @@ class _Poses:
                 track.shift, track.speed, track.posed = track.shift + moved, track.speed + moved / seconds / 2, now
                 self.add(track, stabilised(body.joints, track.joints[-1]))
                 return
-        limit = _MISSED if track.detection.source == "usual" else _MISSED_RARELY_SEEN
-        if now - max(track.seen, track.posed or track.seen) <= limit:
+        if now - max(track.seen, track.posed or track.seen) <= _HELD[track.detection.source]:
             expected[:, 3] *= track.posed is None
             track.speed = _DAMPING * track.speed
             self.add(track, expected)
@@ -476,6 +483,11 @@ class _Poses:
         if body.certainty >= _MIN_CERTAINTY / 2:  # repeat it with a square that fits better
             body = self._pose(image, Square.of(body.joints))
         return body.joints if self._fits(body, detection, everybody) else None
+
+    def explain(self, detection: Detection) -> bool:
+        """Whether a detection lies on the poses found so far, such as a hand, or a shoulder in a close-up."""
+        limbs = occupied([Person(0, each) for each in self._taken], detection.mask.shape, cell=_CELL, margin=_SLEEVES)
+        return bool((limbs & detection.mask).sum() > _PART * detection.mask.sum())
 
     def _is_new(self, body: Body) -> bool:
         """Whether a pose is certain, and nobody else's."""

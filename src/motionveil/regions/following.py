@@ -24,6 +24,7 @@ Labels = npt.NDArray[np.int32]
 
 COVERED = 0.5  # opacity threshold for a detection
 _MISSED = 0.4  # fraction of a piece that must be uncovered for it to count as missed
+_MISSED_WHOLE = 0.65  # the same for a whole person to be tracked; of the others, the missed parts are
 # The depth of a mask is the maximum distance of its cells from its edge.
 _LIMB_DEPTH = 0.0125  # minimum depth of a missed limb, relative to the short side; thinner parts are caused by motion
 _BODY_DEPTH = 0.03  # the same for a new person who merges with another piece
@@ -166,7 +167,8 @@ def missed(
     """
     uncovered = now < COVERED
     whole, part = (found + Fraction(time).limit_denominator(10_000) for time in (hold, hold / 4))
-    masks = [labels == number for labels in (heads, people) for number in _missed_labels(labels, uncovered)]
+    kinds = (heads, _MISSED), (people, _MISSED_WHOLE)
+    masks = [labels == number for labels, least in kinds for number in _missed_labels(labels, uncovered, least)]
     pieces = [Piece.of(mask, found, whole, doubtful=True) for mask in masks]
     rest = (people > 0) & uncovered & ~np.any([np.zeros(uncovered.shape, bool), *masks], axis=0)
     limbs = _thick(rest, _LIMB_DEPTH, ops.depth(rest))
@@ -179,7 +181,7 @@ def appeared(labels: Labels, before: Float32Array, now: Fraction) -> list[Piece]
     A new person next to a known one belongs to the same piece. Thick and compact parts that are new count as well.
     """
     uncovered = before < COVERED
-    numbers = _missed_labels(labels, uncovered)
+    numbers = _missed_labels(labels, uncovered, _MISSED)
     masks = [labels == number for number in numbers]
     rest = (labels > 0) & uncovered & ~np.isin(labels, numbers)
     depth = ops.depth(rest)
@@ -187,11 +189,11 @@ def appeared(labels: Labels, before: Float32Array, now: Fraction) -> list[Piece]
     return [Piece.of(mask, now, now) for mask in masks]
 
 
-def _missed_labels(labels: Labels, uncovered: Mask) -> npt.NDArray[np.intp]:
-    """The numbers of the labelled pieces that count as missed, given a mask of uncovered cells."""
+def _missed_labels(labels: Labels, uncovered: Mask, least: float) -> npt.NDArray[np.intp]:
+    """The numbers of the labelled pieces of which more than a fraction `least` lies in a mask of uncovered cells."""
     sizes = np.bincount(labels.ravel())
     num_uncovered = np.bincount(labels[uncovered].ravel(), minlength=len(sizes))
-    return np.flatnonzero((sizes[1:] >= _SMALLEST) & (num_uncovered[1:] > _MISSED * sizes[1:])) + 1
+    return np.flatnonzero((sizes[1:] >= _SMALLEST) & (num_uncovered[1:] > least * sizes[1:])) + 1
 
 
 def _thick(mask: Mask, share: float, depth: Float32Array) -> list[Mask]:

@@ -15,7 +15,18 @@ from .._core.concurrency import fork, share_of_cores
 from .._core.errors import OptionError
 from .._core.types import STRANGER, Clip, DeviceFloats, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.people import PersonDetector, Segmentation, overlap
-from ..people.body import FACE, TRUNK, box_of, has_figure, head_of, is_certain, occupied, silhouette, torso_of
+from ..people.body import (
+    FACE,
+    TRUNK,
+    body_model,
+    box_of,
+    has_figure,
+    head_of,
+    is_certain,
+    occupied,
+    silhouette,
+    torso_of,
+)
 from .following import Doubt
 from .region import Derived, Region, Seen
 from .template_saliency import TemplateSaliency
@@ -30,13 +41,15 @@ _RELIABLE = 0.3  # minimum score of a person on whose body detections of heads a
 _SAME_BOX = 0.3  # minimum intersection over union of a box that shows a tracked person
 
 # Lengths relative to a torso.
-_CLOTHES = 0.12  # margin around limbs for clothes
+_CLOTHES = 0.08  # margin around limbs for clothes
 _HEAD, _NECK = 0.32, 0.5  # distances from the centre of the face at which the head and the neck end
 _SAME_HEAD = 0.5  # maximum distance of a detected head from that of a kept person for it to be theirs
 
 # People who stay visible. Lengths are relative to the root of their area.
 _OWN, _FOREIGN = 0.5, 0.3  # probabilities from which a cell shows them, and somebody else
 _SAME_MASK = 0.3  # minimum intersection over union of their track and a mask
+_TOUCHING, _LATELY = 0.03, 4  # minimum IoU of the boxes of people who overlap; seconds for which one may hide the other
+_SIDEWAYS = 1.0  # how far the one behind may have moved, relative to their width
 _BORDER, _GAP = 0.3, 0.03  # width of the background around them that stays visible too; distance kept from others
 
 _TOLERANCE, _LATE = Fraction(1, 10_000), Fraction(1, 2)  # seconds by which a frame may come before a pick, and after it
@@ -181,7 +194,9 @@ class KeptPeople(Derived):
                 size = frame.shape[0], frame.shape[1]
                 opacity = np.zeros(size, np.float32)
                 if kept := selection.advance(people, time, size):
-                    opacity = _visible(people, kept, self._detector(frame), heads)
+                    opacity = _visible(
+                        people, kept, selection.neighbours(people, kept, time), self._detector(frame), heads
+                    )
                 found.append(ops.to_device(opacity, ops.device_of(heads)))
             yield ops.stack(found)
         selection.finish()
@@ -206,6 +221,7 @@ class _Selection:
         self._region = region
         self._pending = list(region.picks)
         self._picked: dict[int, tuple[Person, float]] = {}  # by number: the person as they were picked, and until when
+        self._met: dict[int, tuple[Float32Array, Fraction]] = {}  # see `neighbours`, with the latest time
         self._in_doubt = set[int]()  # numbers of people who should be visible, but were hidden when last seen
 
     def advance(self, people: Sequence[Person], time: Fraction, size: tuple[int, int]) -> list[Person]:
@@ -236,6 +252,16 @@ class _Selection:
                 self._in_doubt.add(person.number)
                 self._report(person, time)
         return kept
+
+    def neighbours(self, people: Sequence[Person], kept: Sequence[Person], time: Fraction) -> dict[int, Float32Array]:
+        """The last boxes (4,) of the hidden people who have lately overlapped a kept one, by number."""
+        boxes, numbers = np.array([box_of(each.joints) for each in kept]), {person.number for person in kept}
+        for person in people:
+            self._met.pop(person.number, None)
+            if person.number not in numbers and overlap(box := box_of(person.joints), boxes).max() > _TOUCHING:
+                self._met[person.number] = box, time
+        self._met = {number: last for number, last in self._met.items() if time - last[1] < _LATELY}
+        return {number: box for number, (box, _) in self._met.items()}
 
     def finish(self) -> None:
         """Raise OptionError if there are picks after the end of the video."""
@@ -292,31 +318,59 @@ def _person_at(pick: Pick, people: Sequence[Person], size: tuple[int, int]) -> P
 
 
 def _visible(
-    people: Sequence[Person], kept: Sequence[Person], found: Segmentation, heads: DeviceFloats
+    people: Sequence[Person],
+    kept: Sequence[Person],
+    neighbours: Mapping[int, Float32Array],
+    found: Segmentation,
+    heads: DeviceFloats,
 ) -> Float32Array:
-    """Opacity (H, W), 1 on the `kept` people, and 0 on all others. heads: opacity of all heads, (H, W)."""
+    """Opacity (H, W), 1 on the `kept` people, and 0 on all others.
+
+    neighbours: see `_Selection.neighbours`. heads: opacity of all heads, (H, W).
+    """
     size = heads.shape[0], heads.shape[1]
     cell = max(1.0, min(size) / (2 * min(found.somebody.shape)))
     shape = round(size[0] / cell), round(size[1] / cell)
     masks = [ops.resize_map(each, shape) for each in found.masks]
     tracks = {person.number: silhouette(person, shape, cell) for person in people}
-    owners, theirs = _owners(tracks, [each >= _OWN for each in masks]), np.zeros(shape, np.float32)
-    for number in (person.number for person in kept):
-        others = [*(each >= _OWN for each in masks), *(each for other, each in tracks.items() if other != number)]
-        if number in owners:
-            theirs += masks[owners[number]]
-        elif not any((tracks[number] & each).any() for each in others):  # too small to be segmented, but alone
-            theirs += tracks[number]
+    owners = _owners(tracks, [each >= _OWN for each in masks])
+    theirs = np.zeros(shape, np.float32)
+    for person in kept:
+        others = [each for number, each in tracks.items() if number != person.number]
+        others += [each >= _FOREIGN for index, each in enumerate(masks) if index != owners.get(person.number)]
+        is_free = ~np.any([np.zeros(shape, bool), *others], axis=0)
+        if person.number in owners:  # thin limbs are often missing from masks
+            theirs += np.maximum(masks[owners[person.number]], _arms(person, shape, cell, 0) & is_free)
+        elif is_free[tracks[person.number]].all():  # too small to be segmented, but alone
+            theirs += tracks[person.number]
     own = theirs >= _OWN
     if not own.any():
         return np.zeros(size, np.float32)
-    foreign = ops.resize_map(found.somebody, shape) - theirs >= _FOREIGN
-    for number in tracks.keys() - {person.number for person in kept}:
-        foreign |= tracks[number] & ~own
+    foreign = np.zeros(shape, bool)
+    for box in (box for number, box in neighbours.items() if number not in owners):
+        # They may be right behind a kept person, and part of their mask.
+        room = (box[2:] - box[:2]) * (_SIDEWAYS, _SIDEWAYS / 4)
+        left, top, right, bottom = (np.concatenate([box[:2] - room, box[2:] + room]) / cell).clip(0).astype(int)
+        foreign[top : bottom + 1, left : right + 1] = True
+    for person in kept if foreign.any() else ():
+        limbs = occupied([Person(0, person.joints)], shape, cell=cell, margin=_CLOTHES)
+        foreign &= ~(limbs if person.has_pose else own & tracks[person.number])
+    foreign |= ops.resize_map(found.somebody, shape) - theirs >= _FOREIGN
+    for person in people:
+        if all(person.number != each.number for each in kept):
+            foreign |= (tracks[person.number] & ~own) | _arms(person, shape, cell, _CLOTHES / 2)
     foreign |= _other_heads((ops.to_host(ops.resize_map(heads, shape)) >= 0.5) & ~foreign, own, kept, cell)
     to_own, to_foreign, length = ops.depth(~own), ops.depth(~foreign), float(own.sum() / len(kept)) ** 0.5
     visible = (to_own <= _BORDER * length + 2) & (to_foreign > 1 + _GAP * length + 2 * to_own)
     return ops.resize_map(visible.astype(np.float32), size)
+
+
+def _arms(person: Person, shape: tuple[int, int], cell: float, margin: float) -> ops.Mask:
+    """A mask of the visible arms and hands of a person, which are often segmented with somebody behind them."""
+    mask, model = np.zeros(shape, np.uint8), body_model()
+    is_arm = np.isin(model.colours, (Part.ARM, Part.HAND)) & model.visible(person.joints) & person.has_pose
+    ops.draw_polygons(mask, model.outlines(person.joints, margin)[is_arm] / cell, 1)
+    return mask > 0
 
 
 def _owners(tracks: Mapping[int, ops.Mask], masks: Sequence[ops.Mask]) -> dict[int, int]:

@@ -47,14 +47,17 @@ _BOARD = 0.55  # minimum fraction of a rectangle that a piece fills to count as 
 _KNOWN = 0.3  # minimum saliency of all parts together, with heads counted twice, of a cell with a known part
 
 # Agreement with the detector of people.
-_PROBABLE, _GAIN, _FAR_GAIN = 0.3, 1.25, 1.8  # minimum score of a box, and factors on saliency inside: near, far away
-_FAR = 0.25  # maximum height of people who are far away, relative to the frame
+_GAIN = 1.25  # factor on the saliency of single parts
+_POWER = 1.5  # exponent of the saliency of whole people, whose uncertain parts are mostly background
+_PROBABLE, _BOX_GAIN = 0.25, 3.2  # minimum score of a box, and the factor on the saliency inside it
+_SMALLER = 0.4  # maximum height of such boxes, relative to the frame; larger people are found without help
 _ROOM = 0.25  # maximum motion between two detections, relative to the longer side of a box
-_HINT = 0.12  # minimum score of a box that confirms a piece, times the fraction of the piece inside the box
-_BODY, _SHOWN = (Part.TORSO, Part.LEG), 0.65  # parts that confirm a piece if it has both, and their minimum saliency
-_SMALL, _HARDLY = 0.01, 0.15  # pieces below this area, relative to the frame, or certain fraction need confirmation
+_HINT = 0.2  # minimum score of a box that confirms a piece, times the fraction of the piece inside the box
+_BODY, _SHOWN = (Part.TORSO, Part.LEG), 0.78  # parts that confirm a piece if it has both, and their minimum saliency
+_SMALL, _HARDLY = 0.05, 0.15  # pieces below this area, relative to the frame, or certain fraction need confirmation
 
 # Regions of interest.
+_FAR = 0.25  # maximum height of people who are far away, relative to the frame
 _FAINT, _POSSIBLE = 0.15, 0.1  # minimum saliency, and minimum score of a box, of a place where somebody may be
 
 # Orientation of frames that were recorded sideways or upside down.
@@ -343,6 +346,7 @@ class KeyframeDetector:
             # Agreement can be judged for whole people only. For single parts, it is assumed everywhere.
             gain: DeviceFloats = np.full(saliency.shape, _GAIN, np.float32)
             if self._hides_people:
+                saliency, parts = saliency**_POWER, parts**_POWER
                 combined = ops.to_host(ops.greatest([saliency, _heads_in(parts) * coverage.head_gain]))
                 gain = agreement(combined, ops.to_host(parts), frame.people, frame.hints, size, coverage)
             gain = ops.to_device(gain, ops.device_of(saliency))
@@ -510,8 +514,8 @@ def agreement(
 ) -> Float32Array:
     """Compare saliency with the boxes of the detector of people.
 
-    Saliency is raised inside boxes. Pieces that are small or uncertain are removed unless a box confirms them, even one
-    with a very low score. Exceptions are pieces at the edge of the frame, as the detector often misses people who are
+    Saliency is raised in small boxes. Small or uncertain pieces are removed unless a box confirms them, even one
+    with a low score. Exceptions are pieces at the edge of the frame, as the detector often misses people who are
     cut off, and those with a torso and legs, as it may miss people who lie or bend over.
 
     Args:
@@ -522,7 +526,7 @@ def agreement(
         coverage: Settings.
 
     Returns:
-        A factor on the saliency, (h, w), from 0 to 1.8.
+        A factor on the saliency, (h, w), from 0 to 3.2.
     """
     gain = np.ones(saliency.shape, np.float32)
     count, numbers = ops.pieces(saliency > coverage.thresholds[0])
@@ -544,10 +548,9 @@ def agreement(
     for score, box, (left, top, right, bottom) in zip(boxes[:, 4], exact, wide, strict=True):
         within = np.bincount(numbers[top : bottom + 1, left : right + 1].ravel(), minlength=count + 1)
         doubtful &= score * within < _HINT * cells
-        if score >= _PROBABLE:
-            left, top, right, bottom = box
-            inside = gain[top : bottom + 1, left : right + 1]
-            inside[:] = np.maximum(inside, _FAR_GAIN if bottom - top < _FAR * len(gain) else _GAIN)
+        left, top, right, bottom = box
+        if score >= _PROBABLE and bottom - top < _SMALLER * len(gain):
+            gain[top : bottom + 1, left : right + 1] = _BOX_GAIN
     doubtful[0] = False
     gain[doubtful[numbers]] = 0
     return gain
