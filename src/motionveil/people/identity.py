@@ -22,7 +22,7 @@ _LEARNING_RATE = 0.15  # weight of the latest colours in the running average
 
 # Values of `colour_distance`.
 _SAME, _ALIKE = 0.25, 0.45  # maximum across a cut, and of a lookalike
-_SIMILAR, _USUAL = 0.55, 0.3  # maximum from the usual colours of a person, and the same once there is a doubt
+_SIMILAR, _USUAL = 0.55, 0.3  # maximum from the usual colours of a person, and the same after a suspected merger
 DIFFERENT = 0.75  # minimum of two people who are certainly not the same
 _CLEARER, _CLEARER_SHARE = 0.08, 0.35  # by which colours must fit one of two people better: absolute, and of theirs
 
@@ -64,6 +64,7 @@ class Identity:
         rivals: See `Person`; times by number.
         lookalikes: See `Person`.
         unusual_since: Time since which they have had other colours; None if they have their usual ones.
+        tolerance: Maximum distance of their usual colours.
     """
 
     number: int
@@ -71,21 +72,23 @@ class Identity:
     rivals: dict[int, float] = field(default_factory=dict)
     lookalikes: frozenset[int] = frozenset()
     unusual_since: Fraction | None = None
+    tolerance: float = _SIMILAR
 
     def learn(self, colours: Float32Array, time: Fraction) -> None:
         """Add their latest colours, unless those may be somebody else's."""
         is_alone = self.rivals.keys() <= {STRANGER}
-        if colour_distance(colours, self.colours) < (_SIMILAR if self.unusual_since is None else _USUAL):
-            self.unusual_since = None
+        if colour_distance(colours, self.colours) < self.tolerance:
+            self.unusual_since, self.tolerance = None, _SIMILAR
             self.colours = self.colours + is_alone * np.float32(_LEARNING_RATE) * (colours - self.colours)
         elif self.unusual_since is None:
-            self.suspect(time)
+            self.unusual_since = time
         elif is_alone and time - self.unusual_since > _BRIEF:  # other light, other clothes, or somebody else
             self.colours, self.unusual_since, self.rivals = colours, None, {STRANGER: float(time)}
 
     def suspect(self, time: Fraction) -> None:
         """Doubt that they are alone in their silhouette, until they have their usual colours."""
         self.unusual_since = time if self.unusual_since is None else self.unusual_since
+        self.tolerance = _USUAL
 
     def fits_better(self, colours: Float32Array, other: Identity) -> bool:
         """Whether colours are clearly those of this person, and neither those of another nor a mixture of both."""
@@ -195,6 +198,10 @@ class Identities:
         moved = float(np.linalg.norm(box[:2] + box[2:4] - absent.box[:2] - absent.box[2:4])) / 2
         seconds = float(time - absent.time)
         is_near = seconds <= _LOST_SECONDS and moved < taller * (_NEARBY + _LOST_SPEED * seconds)
+        # After a hug, the one who is tracked may have their number. Then this is the other one, see `rivals`.
+        distance = min(
+            [distance, *(colour_distance(colours, each.colours) for each in self._rivals_of(absent.identity))]
+        )
         return is_near and taller < _SAME_HEIGHT * shorter and distance < _SIMILAR
 
     def _alike(self, colours: Float32Array, limit: float) -> set[int]:

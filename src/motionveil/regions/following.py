@@ -30,7 +30,7 @@ _LIMB_DEPTH = 0.0125  # minimum depth of a missed limb, relative to the short si
 _BODY_DEPTH = 0.03  # the same for a new person who merges with another piece
 _COMPACT = 0.33  # and relative to the root of its area; crescents are caused by the motion of the known person
 _SMALLEST = 2  # minimum size of a tracked piece, in cells
-_FAINT = 0.05  # minimum mean saliency of a missed part; below this, the limb has moved away
+_FAINT = 0.08  # minimum mean saliency of a missed part; below this, the limb has moved away
 _REPORT_AFTER = Fraction(3, 10)  # seconds for which a person must be missed before this is reported
 _LISTED = 8  # maximum number of moments in a message
 
