@@ -66,6 +66,6 @@ def test_a_section_forgets_numbers_but_not_lookalikes() -> None:
 def test_who_keeps_other_colours_may_be_a_stranger() -> None:
     person = Identity(1, dressed(RED))
     person.learn(dressed(BLUE), Fraction(0))
-    assert (person.unusual_since, person.rivals) == (0, {})
+    assert (person.unusual_since, person.rivals) == (Fraction(0), {})
     person.learn(dressed(BLUE), Fraction(2))
     assert (person.unusual_since, person.rivals) == (None, {STRANGER: 2})

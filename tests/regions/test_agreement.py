@@ -76,3 +76,9 @@ def test_less_evidence_is_needed_where_somebody_small_was_detected() -> None:
     assert gain[5, 5] == gain[45, 95] == gain[24, 60] == 1
     known = Person(1, upright_in(far[0])[:33])
     assert agreement(nothing, PARTS, [known], NOBODY, SIZE, COVERAGE)[24, 26] > 1
+
+
+def test_a_box_makes_a_nearly_certain_piece_certain() -> None:
+    shoulder = map_with((30, 80, 50, 100), saliency=0.6)
+    for hints, is_kept in ((NOBODY, False), (box(320, 100, 400, 200, 0.22), True)):
+        assert ((shoulder * agreement(shoulder, PARTS, (), hints, SIZE, COVERAGE)).max() >= COVERAGE.sure) == is_kept

@@ -17,9 +17,9 @@ from motionveil_bench.copies.preparation import VERSION, Digests, Preparation
 from motionveil_bench.datasets.procedural import Procedural, make
 
 MADE_WITH = {
-    "parts_encoder.onnx": "02b990dc2f2e",
-    "people_detector.onnx": "62a75bc13bd4",
-    "templates.safetensors": "4aef9c9d9fb3",
+    "parts_encoder.onnx": "313290568c9c",
+    "people_detector.onnx": "8ede72c72134",
+    "templates.safetensors": "0e295e671a08",
 }
 ASSETS = Path(motionveil.__file__).parent / "assets"
 
@@ -32,7 +32,7 @@ def actors(tmp_path_factory: pytest.TempPathFactory) -> Procedural:
 def test_version_stands_for_encoder_and_templates() -> None:
     """Where this fails, copies that are kept somewhere were made with other ones: raise VERSION."""
     made_with = {name: hashlib.sha256((ASSETS / name).read_bytes()).hexdigest()[:12] for name in MADE_WITH}
-    assert (VERSION, made_with) == (10, MADE_WITH)
+    assert (VERSION, made_with) == (11, MADE_WITH)
 
 
 def test_a_copy_is_made_once(actors: Procedural, tmp_path: Path) -> None:

@@ -47,7 +47,7 @@ _BOARD = 0.55  # minimum fraction of a rectangle that a piece fills to count as 
 _KNOWN = 0.3  # minimum saliency of all parts together, with heads counted twice, of a cell with a known part
 
 # Agreement with the detector of people.
-_GAIN = 1.25  # factor on the saliency of single parts
+_GAIN = 1.25  # factor on the saliency of single parts, and of pieces in a box that are nearly certain
 _POWER = 1.5  # exponent of the saliency of whole people, whose uncertain parts are mostly background
 _PROBABLE, _BOX_GAIN = 0.25, 3.2  # minimum score of a box, and the factor on the saliency inside it
 _SMALLER = 0.4  # maximum height of such boxes, relative to the frame; larger people are found without help
@@ -539,6 +539,7 @@ def agreement(
     doubtful &= (torso == 0) | (legs == 0)
     for edge in (numbers[0], numbers[-1], numbers[:, 0], numbers[:, -1]):
         doubtful[edge] = False
+    nearly_certain = (_GAIN * saliency >= coverage.sure) & (certain == 0)[numbers]
     known = [[*box_of(person.joints), 1] for person in people]
     boxes = np.concatenate([hints, np.array(known, np.float32).reshape(-1, 5)])
     room = _ROOM * (boxes[:, 2:4] - boxes[:, :2]).max(1, keepdims=True, initial=0)
@@ -551,6 +552,9 @@ def agreement(
         left, top, right, bottom = box
         if score >= _PROBABLE and bottom - top < _SMALLER * len(gain):
             gain[top : bottom + 1, left : right + 1] = _BOX_GAIN
+        elif score >= _HINT:  # a box makes up for a little certainty, such as that of a shoulder at the edge
+            inside = np.s_[top : bottom + 1, left : right + 1]
+            gain[inside] = np.maximum(gain[inside], _GAIN * nearly_certain[inside])
     doubtful[0] = False
     gain[doubtful[numbers]] = 0
     return gain

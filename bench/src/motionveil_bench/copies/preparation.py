@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from motionveil import Obfuscator, RememberingNetworks, TemplateLibrary, Window, first_frames, obfuscate_video
+from motionveil import Encoding, Obfuscator, RememberingNetworks, TemplateLibrary, Window, first_frames, obfuscate_video
 
 from ..datasets import base_name
 from ..datasets.sources import files_of, is_pattern, is_photograph, is_there
@@ -23,7 +23,7 @@ from .selections import External, counterpart
 
 # Increase this if the same settings would produce other images, for instance with a new encoder. Older copies are then
 # replaced.
-VERSION = 10
+VERSION = 11
 _MASK = "mask"  # the folder to which `motionveil bench export` writes the masks of a video
 
 
@@ -172,7 +172,9 @@ class Preparation:
                     found = self.obfuscation(obfuscator)
                     of = found.of if isinstance(found, Obfuscation) else ""
                     given = self.prepare(source, of) if of else self.root / source
-                    obfuscate_video(given, place, obfuscator=self.method(obfuscator, source))
+                    obfuscate_video(
+                        given, place, obfuscator=self.method(obfuscator, source), encoding=Encoding(repeatable=True)
+                    )
         return place
 
     def networks(self, obfuscator: str) -> Any:
