@@ -2,6 +2,6 @@
 
 from .body import box_of
 from .gait import level_gait
-from .people import KnownPeople, People
+from .tracking import KnownPeople, People
 
 __all__ = ["KnownPeople", "People", "box_of", "level_gait"]

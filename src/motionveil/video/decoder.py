@@ -25,9 +25,20 @@ from av.video.stream import VideoStream
 from .._core.concurrency import interrupts, thread_limit
 from .._core.errors import InputError, OptionError, SourceWarning, TruncatedError, TruncationWarning
 from .._core.types import DeviceImage, VideoInfo
-from .bitstreams import DisplayOrientation, coded_size, has_alpha_layer, is_truncated
 from .colour import RgbConverter, colours_of, has_alpha, has_unsupported_colours, to_deep, weights_of
-from .files import Location, encrypted_message, is_scrambled, is_video, open_container, side_data, video_stream
+from .files import (
+    DisplayOrientation,
+    Location,
+    coded_size,
+    encrypted_message,
+    has_alpha_layer,
+    is_scrambled,
+    is_truncated,
+    is_video,
+    open_container,
+    side_data,
+    video_stream,
+)
 from .source import Pixels, ReadOptions, Source, resized
 
 _STEPS_BACK = (0, 2, 10, 60)  # seconds before the start at which to look for a keyframe that precedes it
