@@ -1,4 +1,4 @@
-"""Source files: what a name refers to, what kind of file it is, how it is opened, and what FFmpeg does not report of it.
+"""Source files: what a name refers to, what kind of file it is, how it is opened, and what FFmpeg does not report.
 
 All packages use these functions, so that a name means the same everywhere.
 """
