@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from fractions import Fraction
 
 import numpy as np
 import pytest
@@ -213,3 +214,15 @@ def test_clothes_are_drawn_by_lot() -> None:
     assert not np.array_equal(first, second)
     alike = wardrobe(np.random.default_rng(1), same=True)
     assert (alike == alike[0]).all()
+
+
+def test_two_who_hug_and_are_found_as_one_keep_both_figures() -> None:
+    one, other = (Person(number, standing(x)[:33]) for number, x in ((1, 60), (2, 68)))
+    frames, still = np.zeros((2, 120, 160, 3), np.uint8), np.zeros((1, 1, 2), np.float32)
+    pictures = []
+    for later in ((one, other), (one._replace(rivals=((2, 1.0),)),), (one,)):
+        opacity = np.ones(frames.shape[:3], np.float32)
+        clip = Clip(frames, 0, (Fraction(0), Fraction(1)), (None, still), opacity, people=((one, other), later))
+        pictures.append(next(iter(StandIn(seed=1).stream([clip])))[1])
+    np.testing.assert_array_equal(pictures[0], pictures[1])
+    assert not np.array_equal(pictures[0], pictures[2])

@@ -20,7 +20,7 @@ from .._core.sections import SECTION, Renewals
 from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Part, Person, UInt8Array
 from ..detection.templates import things_in
 from ..flow import camera_motion
-from ..people.body import EARS, JOINTS, body_model, has_figure, occupied, torso_of
+from ..people.body import EARS, JOINTS, TRUNK, body_model, has_figure, is_certain, occupied, pose_distance, torso_of
 from .filler import Filler
 
 _SIDE = 360  # maximum short side for rendering, in pixels; the result is upscaled by an integer factor
@@ -31,6 +31,8 @@ _MIN_LIGHT = 0.35  # their minimum brightness, relative to that
 _ADAPTATION = 0.1  # brightness adaptation rate per frame
 _LIMB_MARGIN = 0.2  # distance from limbs, relative to a torso, that is never background
 _COARSE = 4  # grid cell size in pixels, for camera motion and figure margins
+_HUG = 5  # maximum seconds for which somebody is drawn in the arms of another person
+_NEAR, _EMBRACE = 1.5, 0.3  # maximum distance of the two when last seen, and as drawn; relative to a torso
 _SPARSE = np.s_[::8, ::8]  # pixels at which the brightness of a scene is measured
 _FIGURE_MARGIN = 0.8  # distance from limbs, relative to a torso, in which hidden pixels belong to a figure
 
@@ -92,6 +94,7 @@ class _Scene:
         self._background = Background()
         self._empty: DeviceImage | None = None  # the last frame, if there are no people in it
         self._light = 1.0
+        self._last: dict[int, tuple[Person, Fraction]] = {}  # by number: where and when they were last seen
 
     def draw(
         self,
@@ -105,6 +108,7 @@ class _Scene:
         """The next frame, (H, W, 3). opacity: (H, W). what, people, flow: see `Clip`. pts: in seconds."""
         new = self._renewals.at(pts)
         self._generator, cut = new or self._generator, flow is None or new is not None
+        merged = self._merged(people, pts, cut=cut)
         opacity = ops.to_host(opacity)
         hidden = ops.dilate_mask(ops.resize_map(opacity, self._canvas) > 0, 1)
         # Keep people missed by the mask out of the background.
@@ -125,7 +129,7 @@ class _Scene:
         if not hidden.any():
             return frame
         picture = picture.copy()
-        people = [person for person in people if has_figure(person)]
+        people = [*filter(has_figure, people), *merged]
         figures = list(self._figures(people, hidden))
         around = occupied(people, self._cells, cell=_COARSE * self._factor, margin=_FIGURE_MARGIN).astype(np.float32)
         rest = draw_others(things_in(opacity) if what is None else what, around, self._wardrobe[0], self._canvas)
@@ -143,6 +147,21 @@ class _Scene:
         grain = self._grain[down:, across:][: small.shape[0], : small.shape[1]]
         grainy = ops.to_device(ops.mix(small, 1.0, grain, self._light, -_MIDDLE * self._light), ops.device_of(frame))
         return ops.enlarge(frame, grainy, self._factor, rows.start * self._factor, columns.start * self._factor)
+
+    def _merged(self, people: Sequence[Person], pts: Fraction, *, cut: bool) -> list[Person]:
+        """People whose silhouette has merged with somebody else's, in their last pose: a hug needs two figures."""
+        self._last = {} if cut else {number: last for number, last in self._last.items() if pts - last[1] <= _HUG}
+        self._last |= {each.number: (each, pts) for each in people if each.has_pose and is_certain(each.joints)}
+        merged = []
+        for number in sorted(self._last.keys() - {person.number for person in people}):
+            last = self._last[number][0]
+            rivals = (each for each in people if number in dict(each.rivals))
+            partner = next((each for each in rivals if pose_distance(each.joints, last.joints) < _NEAR), None)
+            if partner is not None:
+                offset, limit = (last.joints - partner.joints)[TRUNK, 0].mean(), _EMBRACE * torso_of(partner.joints)
+                shift = np.array([offset.clip(-limit, limit) - offset, 0, 0, 0], np.float32)
+                merged.append(last._replace(joints=last.joints + shift, stand_in=None))
+        return merged
 
     def _figures(self, people: Sequence[Person], hidden: ops.Mask) -> Iterator[Figure]:
         """Draw the hidden people, back to front."""
