@@ -79,7 +79,7 @@ def look(clip: Clip, index: int, number: int, who: UInt8Array) -> Look:
             tracked = silhouette(person, (who.shape[0], who.shape[1]), 1)
             own = masks.pop(int(np.argmax([(mask & tracked).sum() / (mask | tracked).sum() for mask in masks])))
             kept = float((opacity[own] < 0.5).mean())
-    picture = ops.blend(frame, np.broadcast_to(_GREEN, frame.shape), np.float32(0.7) * opacity).copy()
+    picture = ops.blend(frame, np.broadcast_to(_GREEN, frame.shape), (0.7 * opacity).astype(np.float32)).copy()
     for mask in masks:
         picture[mask & (opacity < 0.5)] = _RED
     most = max((float((opacity[mask] < 0.5).mean()) for mask in masks), default=0.0)
