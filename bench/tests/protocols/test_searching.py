@@ -113,7 +113,7 @@ def test_a_whole_search_never_looks_at_test_clips(
         (tmp_path / "set" / source).unlink()
     shown: dict[Path, set[str]] = {}
 
-    def copy(source: Path, place: Path, *, obfuscator: Any) -> None:
+    def copy(source: Path, place: Path, **options: Any) -> None:
         """Quicker than obfuscating."""
         shown.setdefault(place.parent, set()).add(str(source.relative_to(tmp_path / "set")))
         shutil.copy(source, place)
