@@ -49,7 +49,6 @@ _SAME_HEAD = 0.5  # maximum distance of a detected head from that of a kept pers
 _OWN, _FOREIGN = 0.5, 0.3  # probabilities from which a cell shows them, and somebody else
 _SAME_MASK = 0.3  # minimum intersection over union of their track and a mask
 _TOUCHING, _LATELY = 0.03, 4  # minimum IoU of the boxes of people who overlap; seconds for which one may hide the other
-_SIDEWAYS = 1.0  # how far the one behind may have moved, relative to their width
 _BORDER, _GAP = 0.3, 0.03  # width of the background around them that stays visible too; distance kept from others
 
 _TOLERANCE, _LATE = Fraction(1, 10_000), Fraction(1, 2)  # seconds by which a frame may come before a pick, and after it
@@ -221,7 +220,7 @@ class _Selection:
         self._region = region
         self._pending = list(region.picks)
         self._picked: dict[int, tuple[Person, float]] = {}  # by number: the person as they were picked, and until when
-        self._met: dict[int, tuple[Float32Array, Fraction]] = {}  # see `neighbours`, with the latest time
+        self._met: dict[int, Fraction] = {}  # see `neighbours`, with the latest time
         self._in_doubt = set[int]()  # numbers of people who should be visible, but were hidden when last seen
 
     def advance(self, people: Sequence[Person], time: Fraction, size: tuple[int, int]) -> list[Person]:
@@ -253,15 +252,15 @@ class _Selection:
                 self._report(person, time)
         return kept
 
-    def neighbours(self, people: Sequence[Person], kept: Sequence[Person], time: Fraction) -> dict[int, Float32Array]:
-        """The last boxes (4,) of the hidden people who have lately overlapped a kept one, by number."""
+    def neighbours(self, people: Sequence[Person], kept: Sequence[Person], time: Fraction) -> set[int]:
+        """The numbers of the hidden people who have lately overlapped a kept one."""
         boxes, numbers = np.array([box_of(each.joints) for each in kept]), {person.number for person in kept}
         for person in people:
             self._met.pop(person.number, None)
-            if person.number not in numbers and overlap(box := box_of(person.joints), boxes).max() > _TOUCHING:
-                self._met[person.number] = box, time
-        self._met = {number: last for number, last in self._met.items() if time - last[1] < _LATELY}
-        return {number: box for number, (box, _) in self._met.items()}
+            if person.number not in numbers and overlap(box_of(person.joints), boxes).max() > _TOUCHING:
+                self._met[person.number] = time
+        self._met = {number: last for number, last in self._met.items() if time - last < _LATELY}
+        return set(self._met)
 
     def finish(self) -> None:
         """Raise OptionError if there are picks after the end of the video."""
@@ -320,7 +319,7 @@ def _person_at(pick: Pick, people: Sequence[Person], size: tuple[int, int]) -> P
 def _visible(
     people: Sequence[Person],
     kept: Sequence[Person],
-    neighbours: Mapping[int, Float32Array],
+    neighbours: Collection[int],
     found: Segmentation,
     heads: DeviceFloats,
 ) -> Float32Array:
@@ -346,12 +345,8 @@ def _visible(
     own = theirs >= _OWN
     if not own.any():
         return np.zeros(size, np.float32)
-    foreign = np.zeros(shape, bool)
-    for box in (box for number, box in neighbours.items() if number not in owners):
-        # They may be right behind a kept person, and part of their mask.
-        room = (box[2:] - box[:2]) * (_SIDEWAYS, _SIDEWAYS / 4)
-        left, top, right, bottom = (np.concatenate([box[:2] - room, box[2:] + room]) / cell).clip(0).astype(int)
-        foreign[top : bottom + 1, left : right + 1] = True
+    # Somebody who has vanished behind a kept person may show anywhere around them, as part of their mask.
+    foreign = np.full(shape, any(number not in owners for number in neighbours))
     for person in kept if foreign.any() else ():
         limbs = occupied([Person(0, person.joints)], shape, cell=cell, margin=_CLOTHES)
         foreign &= ~(limbs if person.has_pose else own & tracks[person.number])
