@@ -1,132 +1,130 @@
-"""Whether somebody who is kept stays visible, and nobody else does.
+"""Whether somebody who is kept stays visible, and nobody else does, in every frame.
 
-    python -m benchmarks.kept_people --data DIR -o DIR
+    python -m benchmarks.kept_people --data DIR -o DIR [--segmenter NAME]
 
 In each of ten clips of DIR/clips, the person who is there longest is kept by their number, and everybody else is
-hidden. Twice a second, DETR finds people in the original, and SAM 2.1 their silhouettes. Fetch both first: hf download
-facebook/detr-resnet-50, and facebook/sam2.1-hiera-tiny. The one who is kept counts as visible if half of their
-silhouette is unchanged, anybody else if a tenth of theirs is. DIR/CLIP.png shows the frames, and in red what is visible
-of others. Silhouettes are kept in DIR/silhouettes.
+hidden. `benchmarks.silhouettes` says who is where. The one who is kept counts as visible if half of their silhouette is
+unchanged, anybody else if a tenth of theirs is. Those are either uncovered by keeping somebody, or missed in any case.
+DIR/CLIP.png shows the worst frame of every fifth of a second, with both in red and yellow.
 """
 
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterator
-from functools import cached_property
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
-from recipes.encoder.coco import Annotation
-from recipes.encoder.silhouettes import load_segmenter, segmented
 
 import motionveil
 from benchmarks.people_report import table
+from benchmarks.silhouettes import Judge
 from motionveil import drawing, ops
-from motionveil._core.types import Clip, UInt8Array
-from motionveil.detection.hub_detector import HubDetector
+from motionveil._core.types import Float32Array, Person, UInt8Array
 from motionveil.people.body import silhouette
 
 CLIPS = (
     "arm_wrestling.mp4", "pexels_gym.mp4", "bedroom.mp4", "juggle_720p.mp4", "exercise.avi", "structuralize.mp4",
     "v_IceDancing_g01_c01.avi", "v_Bowling_g01_c01.avi", "sequence_apple", "flipping_a_pancake.mkv",
 )  # fmt: skip
-_STEP = 0.5
-_GREEN, _RED = np.array([[0, 200, 0], [255, 0, 0]], np.uint8)
+COLUMNS = ["frames", "kept person visible", "somebody else uncovered", "of them, at most", "somebody else missed"]
+_GREEN, _RED, _YELLOW = np.array([[0, 200, 0], [255, 0, 0], [255, 255, 0]], np.uint8)
 _RIM = 0.008  # of silhouettes, which is not judged; relative to the short side of the frame
+_SPECK = 0.0005  # silhouettes below this share of the frame are not judged
+_KEPT, _SEEN = 0.5, 0.1
+_TILES = 24
 
 
 class Look(NamedTuple):
-    """A frame: the shares of the one who is kept, and of the most visible of the others, that are unchanged."""
+    """A frame: the visible shares of the one who is kept, if they are there, and of the most visible of the others."""
 
-    time: float
     kept: float | None
-    others: float
+    uncovered: float
+    missed: float
     picture: UInt8Array
 
 
-class Judge:
-    """Finds silhouettes, and keeps them in a folder."""
-
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        folder.mkdir(parents=True, exist_ok=True)
-
-    @cached_property
-    def _networks(self) -> tuple[HubDetector, Any]:
-        return HubDetector("facebook/detr-resnet-50"), load_segmenter()
-
-    def who(self, frame: UInt8Array, name: str) -> UInt8Array:
-        """A number for each person, (H, W)."""
-        path = self.folder / f"{name}.npy"
-        if not path.exists():
-            detector, segmenter = self._networks
-            boxes = detector(frame, 0.8)[:, :4].tolist()
-            people = [Annotation(tuple(box), np.zeros((17, 3), np.float32), [], False) for box in boxes]
-            np.save(path, segmented(segmenter, frame, people) if people else np.zeros(frame.shape[:2], np.uint8))
-        return np.asarray(np.load(path), np.uint8)
-
-
-def look(clip: Clip, index: int, number: int, who: UInt8Array) -> Look:
-    """Judge a frame of a clip with opacity and people. who: see `Judge`."""
-    assert clip.opacity is not None
-    frame, opacity = ops.to_host(clip.frames[index]), ops.to_host(clip.opacity[index])
-    masks = [~ops.dilate_mask(who != each, max(1, _RIM * min(who.shape))) for each in range(1, who.max() + 1)]
-    masks, kept = [mask for mask in masks if mask.any()], None
-    for person in (clip.people or ())[index]:
-        if person.number == number and masks:
-            tracked = silhouette(person, (who.shape[0], who.shape[1]), 1)
-            own = masks.pop(int(np.argmax([(mask & tracked).sum() / (mask | tracked).sum() for mask in masks])))
-            kept = float((opacity[own] < 0.5).mean())
+def look(frame: UInt8Array, opacity: Float32Array, usual: Float32Array, who: UInt8Array, number: int) -> Look:
+    """Judge a frame. usual: its opacity if nobody is kept. number: that of the kept person in `who`, see `Judge`."""
     picture = ops.blend(frame, np.broadcast_to(_GREEN, frame.shape), (0.7 * opacity).astype(np.float32)).copy()
-    for mask in masks:
-        picture[mask & (opacity < 0.5)] = _RED
-    most = max((float((opacity[mask] < 0.5).mean()) for mask in masks), default=0.0)
-    return Look(float(clip.pts[index]), kept, most, picture)
+    is_visible, is_missed, kept, uncovered, missed = opacity < 0.5, usual < 0.5, None, 0.0, 0.0
+    for each in range(1, who.max() + 1):
+        mask = ~ops.dilate_mask(who != each, max(1, _RIM * min(who.shape)))
+        if mask.mean() < _SPECK:
+            continue
+        if each == number:
+            kept = float(is_visible[mask].mean())
+            continue
+        picture[mask & is_visible], picture[mask & is_missed] = _RED, _YELLOW
+        uncovered = max(uncovered, float((is_visible & ~is_missed)[mask].mean()))
+        missed = max(missed, float(is_missed[mask].mean()))
+    return Look(kept, uncovered, missed, ops.resize_image(picture, (240, round(240 * frame.shape[1] / len(frame)))))
 
 
-def looks(path: Path, judge: Judge, seconds: float) -> Iterator[Look]:
-    """The frames of a clip in which the person who is there longest is kept."""
-    window = motionveil.Window(end=seconds)
-    people = motionveil.list_people(path, window=window)
-    if not people:
-        return
-    number = max(people, key=lambda each: each.end - each.start).number
-    method = motionveil.build_obfuscator(where=motionveil.Where(keep_people=(number,)))
-    due = 0.0
+def judged_as(number: int, people: Sequence[Sequence[Person]], who: UInt8Array) -> int:
+    """The judge's number of a tracked person, when both first see them."""
+    for present, labels in zip(people, who, strict=True):
+        for person in present:
+            votes = np.bincount(labels[silhouette(person, (labels.shape[0], labels.shape[1]), 1)], minlength=2)
+            if person.number == number and 2 * votes[1:].max() > votes[0]:
+                return int(votes[1:].argmax()) + 1
+    return 0
+
+
+def analysed(path: Path, seconds: float, **options: Any) -> Iterator[tuple[UInt8Array, Float32Array, Any]]:
+    """Yield frames with their opacity and people. options: see `build_obfuscator`."""
     with motionveil.open_source(path, end=seconds) as source:
-        for explained in method.explain(source):
-            for index, pts in enumerate(explained.original.pts):
-                if pts >= due:
-                    due = float(pts) + _STEP
-                    frame = ops.to_host(explained.original.frames[index])
-                    yield look(explained.original, index, number, judge.who(frame, f"{path.stem} {float(pts):.3f}"))
+        for explained in motionveil.build_obfuscator(**options).explain(source):
+            clip = explained.original
+            yield from zip(ops.to_host(clip.frames), ops.to_host(explained.opacity), clip.people or (), strict=True)
+
+
+def longest_there(people: Sequence[Sequence[Person]]) -> int:
+    """The number of the person who is in most frames."""
+    return int(np.bincount([person.number for present in people for person in present]).argmax())
+
+
+def row_of(looks: Sequence[Look]) -> list[str]:
+    """See `COLUMNS`."""
+    kept = [each.kept >= _KEPT for each in looks if each.kept is not None]
+    return [
+        str(len(looks)), f"{np.mean(kept):.0%}" if kept else "–", str(sum(each.uncovered >= _SEEN for each in looks)),
+        f"{max(each.uncovered for each in looks):.0%}", str(sum(each.missed >= _SEEN for each in looks)),
+    ]  # fmt: skip
+
+
+def sheet_of(looks: Sequence[Look]) -> UInt8Array:
+    """The frames that uncover most of somebody else, one of each part of a clip."""
+    parts = np.array_split(np.arange(len(looks)), min(_TILES, len(looks)))
+    worst = [max(part, key=lambda index: looks[index].uncovered) for part in parts]
+    tiles = [(f"frame {index}: {looks[index].uncovered:.0%}", looks[index].picture) for index in worst]
+    return drawing.contact_sheet([("", tiles[first : first + 6]) for first in range(0, len(tiles), 6)])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="folder that holds clips/")
-    parser.add_argument("-o", "--output", type=Path, required=True, help="for the pictures")
+    parser.add_argument("-o", "--output", type=Path, required=True, help="for the pictures and silhouettes")
     parser.add_argument("--clips", nargs="+", default=CLIPS)
     parser.add_argument("--seconds", type=float, default=5, help="of each clip")
+    parser.add_argument("--segmenter", help="see motionveil obfuscate")
     options = parser.parse_args()
-    options.output.mkdir(parents=True, exist_ok=True)
     judge, rows = Judge(options.output / "silhouettes"), []
+    preset = replace(motionveil.PRESETS["secure"], segmenter=options.segmenter)
     for name in options.clips:
-        found = list(looks(options.data / "clips" / name, judge, options.seconds))
-        kept = [each.kept >= 0.5 for each in found if each.kept is not None]
-        seen = sum(each.others >= 0.1 for each in found)
-        visible = f"{np.mean(kept):.0%} of {len(kept)}" if kept else "nobody was found"
-        rows.append(
-            (name, [visible, f"{seen} of {len(found)}", f"{max((each.others for each in found), default=0):.0%}"])
-        )
+        path = options.data / "clips" / name
+        who = judge.who(path, options.seconds)
+        _, usual, people = zip(*analysed(path, options.seconds), strict=True)
+        number = longest_there(people)
+        kept = analysed(path, options.seconds, where=motionveil.Where(keep_people=(number,)), preset=preset)
+        theirs = judged_as(number, people, who)
+        looks = [look(frame, opacity, usual[i], who[i], theirs) for i, (frame, opacity, _) in enumerate(kept)]
+        rows.append((path.name, row_of(looks)))
         print(rows[-1], flush=True)
-        if found:
-            tiles = [(f"{each.time:.1f} s", each.picture) for each in found]
-            rows_of_tiles = [("", tiles[first : first + 6]) for first in range(0, len(tiles), 6)]
-            drawing.write_image(options.output / f"{Path(name).stem}.png", drawing.contact_sheet(rows_of_tiles))
-    print(table(rows, ["frames in which they are visible", "frames in which somebody else is", "of them, at most"]))
+        drawing.write_image(options.output / f"{path.stem}.png", sheet_of(looks))
+    print(table(rows, COLUMNS))
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ THREADS = "MOTIONVEIL_THREADS"  # environment variable that limits the number of
 _TASKS = "/proc/self/task"  # not a `Path`: the command line imports this module before it handles signals
 
 Item = TypeVar("Item")
+Result = TypeVar("Result")
 
 _POLL = 0.1  # seconds between checks of the stop flag
 _JOIN_TIMEOUT = 2.0  # seconds to wait for all threads at the end
@@ -91,6 +92,22 @@ def fork(items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
             yield buffer.popleft()
 
     return tuple(branch(buffer) for buffer in buffers)
+
+
+def one_ahead(function: Callable[[Item], Result], items: Iterable[Item]) -> Iterator[tuple[Item, Result]]:
+    """Yield each item with its result, while another thread computes the next result.
+
+    Items are read in the caller's thread, so that they may come from `fork`. Calls never overlap, and are in order.
+    """
+    from concurrent.futures import ThreadPoolExecutor  # see `_TASKS`
+
+    with ThreadPoolExecutor(1, "motionveil-ahead") as thread:
+        pending = []
+        for item in items:
+            pending.append((item, thread.submit(function, item)))
+            if len(pending) > 1:
+                yield pending[0][0], pending.pop(0)[1].result()
+        yield from ((item, future.result()) for item, future in pending)
 
 
 class Stages:

@@ -108,6 +108,9 @@ _options = option_set(
             "numbers, see: motionveil people"),
     _region("--only-person", "only_people", type=Whole(1, 10**9), multiple=True, metavar="NUMBER",
             help="Hide nobody but this person, and whoever cannot be told apart from them. Repeatable."),
+    _region("--segmenter", metavar="NAME|DIR",
+            help="Follow visible people with SAM 2, such as facebook/sam2.1-hiera-tiny, also where they touch others. "
+            "Slow."),
     shared.PRESET,
     _coverage("--thresholds", type=PAIR, metavar="LOW,HIGH",
               help="Saliency from which pixels change, and are replaced completely."),

@@ -229,4 +229,4 @@ def preset_of(options: Mapping[str, Any], preset: Preset | None = None) -> Prese
         raise OptionError(f"{both[0]} is given both in --filler and as --{both[0]}; omit one of them")
     check_filler_options(name, {**single, **settings})
     preset = preset.with_filler(name, **single, **settings)
-    return replace(preset, coverage=coverage, detector=options.get("detector"))
+    return replace(preset, coverage=coverage, detector=options.get("detector"), segmenter=options.get("segmenter"))

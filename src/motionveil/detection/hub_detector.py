@@ -1,13 +1,13 @@
-"""Object detectors from the Hugging Face hub, run with OpenVINO. They are read from a folder or the hub's cache."""
+"""Object detectors and video segmenters of the Hugging Face hub. They are read from a folder or the hub's cache."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from copy import copy
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Self, cast
 
 import numpy as np
 from safetensors import SafetensorError
@@ -17,10 +17,10 @@ from .._core.errors import DependencyError, OptionError, WeightsError
 from .._core.types import DeviceImage, Float32Array
 from ..models.engine import ModuleSource, load_network
 from ..models.weights import weights_sha256
-from .people import non_maximum_suppression
+from .people import Segmenter, non_maximum_suppression
 
 FILES = ("config.json", "preprocessor_config.json", "model.safetensors")
-_PACKAGES = "a detector of the hub needs torch and transformers; install them with: pip install 'motionveil[hub]'"
+_PACKAGES = "a network of the hub needs torch and transformers; install them with: pip install 'motionveil[hub]'"
 _SHORT_SIDE = 480  # maximum input short side in pixels; larger is much slower for little extra recall
 _SAME = 0.7  # IoU threshold for duplicate boxes
 _ZERO_SHOT_GAIN = 2.0  # zero-shot scores run low (0.25 is reliable), so scale them up
@@ -54,9 +54,11 @@ class HubDetector:
 
     def __init__(self, name: str, labels: Collection[str] = ("person",), *, threads: int | None = None) -> None:
         self.name, self.labels = name, tuple(labels)
-        folder = _folder_of(name)
+        folder = _folder_of(name, "detector", FILES)
         config, preprocessing = (_read_json(folder / file) for file in FILES[:2])
-        self._zero_shot = _load("OpenVocabularyDetector", folder) if "text_config" in config else None
+        self._zero_shot = (
+            _load("object_detector", "OpenVocabularyDetector", folder) if "text_config" in config else None
+        )
         if self._zero_shot is not None:
             return
         self._numbers = {str(label).lower(): int(number) for number, label in config.get("id2label", {}).items()}
@@ -73,7 +75,7 @@ class HubDetector:
             f"detector-{folder.name}" if Path(name).is_dir() else name.replace("/", "-"),
             ":".join([*(weights_sha256(folder / file) for file in FILES)]),
             "motionveil.models.object_detector",
-            lambda _: _load("ObjectDetector", folder, mean, deviation),
+            lambda _: _load("object_detector", "ObjectDetector", folder, mean, deviation),
         )
         self._network = load_network(source, engine="openvino", threads=threads)
 
@@ -116,39 +118,43 @@ class HubDetector:
         return non_maximum_suppression(boxes[boxes[:, 4] >= least], _SAME)
 
 
-def _load(kind: str, folder: Path, *options: list[float]) -> Any:
-    """Load a network with a class of `models.object_detector`."""
+def load_segmenter(name: str, side: int = 512) -> Segmenter:
+    """Load SAM 2 or 2.1, see `models.video_segmenter`. name, errors: see `HubDetector`."""
+    return cast(Segmenter, _load("video_segmenter", "VideoSegmenter", _folder_of(name, "segmenter", FILES[::2]), side))
+
+
+def _load(module: str, kind: str, folder: Path, *options: object) -> Any:
+    """Load a network with a class of a module in `models`."""
     try:
-        return getattr(import_module("motionveil.models.object_detector"), kind)(folder, *options)
+        return getattr(import_module(f"motionveil.models.{module}"), kind)(folder, *options)
     except ImportError as error:
         details = "" if error.name in ("torch", "transformers") else f" ({' '.join(str(error).split())})"
         raise DependencyError(_PACKAGES + details) from error
     except (OSError, ValueError, KeyError, RuntimeError, SafetensorError) as error:
         raise WeightsError(
-            f"{folder} holds no network that transformers loads as an object detector, or its files are damaged; "
+            f"{folder} holds no {module.replace('_', ' ')} that transformers loads, or its files are damaged; "
             "choose another one, or fetch it again"
         ) from error
 
 
-def _folder_of(name: str) -> Path:
+def _folder_of(name: str, kind: str, files: Sequence[str]) -> Path:
     """Return the folder with the files of a network. Raises WeightsError if any is missing."""
-    folder, is_folder = Path(name), Path(name).is_dir()
+    folder, is_folder, fix = Path(name), Path(name).is_dir(), f"give the folder of a {kind}, or its name on the hub"
     if not is_folder:
         if folder.is_absolute():
-            raise WeightsError(f"there is no folder {name}; give the folder of a detector, or its name on the hub")
+            raise WeightsError(f"there is no folder {name}; {fix}")
         try:
-            found = import_module("huggingface_hub").try_to_load_from_cache(name, FILES[0])
+            found = import_module("huggingface_hub").try_to_load_from_cache(name, files[0])
         except ImportError as error:
             raise DependencyError(_PACKAGES) from error
         except ValueError:  # not a valid name on the hub
             found = None
         if not isinstance(found, str):
             raise WeightsError(
-                f"there is no detector {name!r} on this computer; fetch it with: hf download {name} {' '.join(FILES)}"
+                f"there is no {kind} {name!r} on this computer; fetch it with: hf download {name} {' '.join(files)}"
             )
         folder = Path(found).parent
-    if missing := [file for file in FILES if not (folder / file).is_file()]:
-        fix = "give the folder of a detector, or its name on the hub"
+    if missing := [file for file in files if not (folder / file).is_file()]:
         fix = fix if is_folder else f"fetch it with: hf download {name} {missing[0]}"
         raise WeightsError(f"{folder} has no {missing[0]}; {fix}")
     return folder

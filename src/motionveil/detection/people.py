@@ -5,8 +5,8 @@ Boxes are (x0, y0, x1, y1) in pixels.
 
 from __future__ import annotations
 
-from copy import copy
-from typing import NamedTuple
+from collections.abc import Sequence
+from typing import Any, NamedTuple, Protocol
 
 import numpy as np
 
@@ -19,6 +19,8 @@ DETECTOR_PATH = ASSETS / "people_detector.onnx"
 FEATURES = ("near", "middle", "far", "fused")  # intermediate outputs of the encoder, with strides 8, 16, 32 and 8
 _STRIDE, _MULTIPLE = 8, 32
 BOX_WEIGHT = 6.0  # weight of the overlap of boxes against the squared distance of embeddings, as in training
+_BEST_SIZE = 150  # root of the area of a box, in pixels of the input, that the network segments best
+_SPREAD = 0.65  # of the logarithms of sizes that it segments well
 _SAME = 1.0  # minimum `_affinity` of two peaks of one person
 _NOBODY = -2.0  # the affinity with which somebody who was not detected competes for each cell
 _FAINT = 0.02  # probability of people below which a cell has no owner
@@ -74,32 +76,46 @@ class Segmentation(NamedTuple):
 
 
 class PersonDetector:
-    """Detects and segments people at least a tenth as tall as `short_side`, the network's input size in pixels.
+    """Detects and segments people. threads: see `load_network`."""
 
-    threads: see `load_network`.
-    """
-
-    def __init__(self, *, short_side: int = 320, threads: int | None = None) -> None:
-        self.short_side = short_side
+    def __init__(self, *, threads: int | None = None) -> None:
         self._encoder = load_network(FileSource.read(ENCODER_PATH, FEATURES, dynamic=True), threads=threads)
         self._detector = load_network(FileSource.read(DETECTOR_PATH, dynamic=True), threads=threads)
 
-    def at(self, short_side: int) -> PersonDetector:
-        """The same networks with another input size, without reloading."""
-        other = copy(self)
-        other.short_side = short_side
-        return other
+    def __call__(self, frame: DeviceImage, least: float = 0.2, short_sides: Sequence[int] = (320,)) -> Segmentation:
+        """Find the people with a score of at least `least` in a frame (H, W, 3) uint8 RGB.
 
-    def __call__(self, frame: DeviceImage, least: float = 0.2) -> Segmentation:
-        """Find the people with a score of at least `least` in a frame (H, W, 3) uint8 RGB."""
+        short_sides: input sizes of the network in pixels, see `fused`. Each suits people from a tenth of it to all.
+        """
         height, width = frame.shape[:2]
-        scale = min(self.short_side / min(height, width), 3 * self.short_side / max(height, width))
-        size = fitting_size(height * scale, width * scale, _MULTIPLE)
-        (output,) = self._detector(*self._encoder(ops.to_host(ops.resize_image(frame, size))[None]))
-        found = decoded(ops.to_host(output)[0], least)
-        factors = np.array([width / size[1], height / size[0]] * 2, np.float32)
+        outputs = []
+        for side in short_sides:
+            scale = min(side / min(height, width), 3 * side / max(height, width))
+            image = ops.resize_image(frame, fitting_size(height * scale, width * scale, _MULTIPLE))
+            outputs.append(ops.to_host(self._detector(*self._encoder(ops.to_host(image)[None]))[0])[0])
+        found = decoded(fused(outputs), least)
+        factors = np.tile(np.array([width, height]) / found.somebody.shape[::-1] / _STRIDE, 2)
         found.boxes[:, :4] = (found.boxes[:, :4] * factors).clip(0, [width, height, width, height])
         return found
+
+
+def fused(outputs: Sequence[Float32Array]) -> Float32Array:
+    """Combine outputs (14, h, w) for several sizes of one frame on the finest grid, see `decoded`.
+
+    The network splits people who are too large, and merges or misses those who are too small. Each cell therefore
+    prefers the output in which its person has the best size. Embeddings are not comparable, and are concatenated.
+    """
+    if len(outputs) == 1:
+        return outputs[0]
+    shape = max((each.shape[1], each.shape[2]) for each in outputs)
+    maps = np.array([[ops.resize_map(channel, shape) for channel in each] for each in outputs])
+    scales = np.array([each.shape[:0:-1] * 2 for each in outputs], np.float32)[..., None, None]
+    scales /= scales.max(0)
+    maps[:, 1:5] /= scales
+    log_size = np.log((maps[:, 1] + maps[:, 3]) * (maps[:, 2] + maps[:, 4]) + 1).mean(0) / 2
+    weights = np.exp(-(((log_size + np.log(scales[:, :1] / _BEST_SIZE)) / _SPREAD) ** 2).clip(max=80))
+    weights /= weights.sum(0)
+    return np.concatenate([(weights * maps[:, :6]).sum(0), *(np.sqrt(weights) * maps[:, 6:])])
 
 
 def decoded(output: Float32Array, least: float) -> Segmentation:
@@ -131,6 +147,21 @@ def decoded(output: Float32Array, least: float) -> Segmentation:
 def _affinity(cell: Float32Array, cells: Float32Array) -> Float32Array:
     """The logits (n,) that cells (n, 12) show the same person as another (12,), from their boxes and embeddings."""
     return np.asarray(BOX_WEIGHT * overlap(cell, cells) - ((cells[:, 4:] - cell[4:]) ** 2).sum(1), np.float32)
+
+
+class Segmenter(Protocol):
+    """Follows silhouettes from frame to frame, see `models.video_segmenter`. The caller holds their memories."""
+
+    def start(self, points: Float32Array) -> Any:
+        """The memory of somebody in the next frame.
+
+        points: (n, 2), x and y from 0 to 1: the top left and bottom right of their box, then any points on them.
+        """
+        ...
+
+    def __call__(self, frame: UInt8Array, memories: Sequence[Any]) -> list[Float32Array]:
+        """For each memory, the logit (h, w) that a cell of the next frame (H, W, 3) shows that person."""
+        ...
 
 
 class Square(NamedTuple):

@@ -57,7 +57,7 @@ class OpenVocabularyDetector:
     """
 
     def __init__(self, folder: Path) -> None:
-        _silence_logging()
+        silence_logging()
         self._processor: Any = transformers.AutoProcessor.from_pretrained(folder)
         network: Any = transformers.AutoModelForZeroShotObjectDetection
         self._model = network.from_pretrained(folder, use_safetensors=True).float().eval()
@@ -73,7 +73,8 @@ class OpenVocabularyDetector:
         return torch.column_stack([boxes["boxes"], boxes["scores"]]).float().numpy()
 
 
-def _silence_logging() -> None:
+def silence_logging() -> None:
+    """Keep warnings and progress bars of transformers off the terminal."""
     log = transformers.utils.logging
     log.set_verbosity_error()
     log.disable_progress_bar()
@@ -93,7 +94,7 @@ def _load_model(folder: Path) -> Any:
                 for pattern, new in _RENAMED:
                     name = re.sub(pattern, new, name)
                 state[name] = values
-    _silence_logging()
+    silence_logging()
     model = transformers.AutoModelForObjectDetection.from_pretrained(folder, config=config, use_safetensors=True)
     missing = [name for name in model.load_state_dict(state, strict=False).missing_keys if "backbone" in name]
     if state and [name for name in missing if "num_batches" not in name]:

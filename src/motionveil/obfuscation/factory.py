@@ -17,7 +17,8 @@ from .._core.errors import OptionError, TemplateError
 from .._core.sections import SECTION
 from .._core.types import Part, UInt8Array
 from ..detection.features import FEATURE_EXTRACTORS, FeatureExtractor, PartsEncoder, SignsEncoder, ViTEncoder
-from ..detection.hub_detector import HubDetector
+from ..detection.hub_detector import HubDetector, load_segmenter
+from ..detection.people import Segmenter
 from ..detection.template_transfer import Found, find_templates, not_found
 from ..detection.templates import GROUPS, SIGNS, Template, TemplateLibrary, built_in_library, default_library
 from ..fillers import FILLERS, Filler, StandIn
@@ -138,6 +139,11 @@ class Networks:
         if self.preset.detector is None:
             raise OptionError('objects are found by a detector; name one, such as `detector="facebook/detr-resnet-50"`')
         return HubDetector(self.preset.detector, (), threads=share_of_cores(2))
+
+    @cached_property
+    def segmenter(self) -> Segmenter | None:
+        """The segmenter of the preset, if any. Raises MotionveilError if it fails to load."""
+        return None if self.preset.segmenter is None else load_segmenter(self.preset.segmenter)
 
     @cached_property
     def signs(self) -> FeatureExtractor:
@@ -360,6 +366,7 @@ def choose_region(
         Union(*found) if len(found) > 1 else found[0] if found else None,
         _heads(preset, make_extractor) if where.keeps_people else None,
         detected, on_ground=preset.covers_all, skip=skip, whole=whole, on_doubt=on_doubt,
+        segmenter=networks.segmenter if where.keeps_people else None,
     )  # fmt: skip
     return region, choice
 

@@ -30,6 +30,7 @@ class Preset:
         filler: A name in `FILLERS`.
         filler_options: Its options; ``statistics="video"`` measures those of the video.
         detector: A second detector of people, and of objects, see `HubDetector`; None for the embedded one alone.
+        segmenter: SAM 2 for people who stay visible, see `load_segmenter`; None for the embedded detector.
         strict: Enforce privacy: everything requested must be hidden, and noise must reveal nothing but motion.
         on_ground: Whether whole frames are replaced, and the selection is the figure in them, see
             `regions.FigureOnGround`.
@@ -50,6 +51,7 @@ class Preset:
     detector: str | None = None
     strict: bool = False
     on_ground: bool = False
+    segmenter: str | None = None
 
     def __post_init__(self) -> None:
         if self.strict and self.coverage.match_first:
@@ -107,7 +109,7 @@ class Preset:
         return {
             **{key: getattr(self, key) for key in ("name", "features", "flow", "filler", "strict")},
             **({"on_ground": True} if self.on_ground else {}),
-            **({"detector": Path(self.detector).name} if self.detector else {}),
+            **{key: Path(name).name for key in ("detector", "segmenter") if (name := getattr(self, key))},
             "coverage": self.coverage.as_record(),
             **{key: plain(value) for key, value in vars(self).items() if key.endswith("_options")},
         }

@@ -65,6 +65,7 @@ class Identity:
         lookalikes: See `Person`.
         unusual_since: Time since which they have had other colours; None if they have their usual ones.
         tolerance: Maximum distance of their usual colours.
+        former: Their colours before these changed for long, and when they did; None if they have not.
     """
 
     number: int
@@ -73,9 +74,13 @@ class Identity:
     lookalikes: frozenset[int] = frozenset()
     unusual_since: Fraction | None = None
     tolerance: float = _SIMILAR
+    former: tuple[Float32Array, Fraction] | None = None
 
     def learn(self, colours: Float32Array, time: Fraction) -> None:
         """Add their latest colours, unless those may be somebody else's."""
+        if self.former and time - self.former[1] < _LOST_SECONDS and colour_distance(colours, self.former[0]) < _USUAL:
+            self.colours, self.former = self.former[0], None  # they were segmented together with somebody else
+            self.rivals.pop(STRANGER, None)
         is_alone = self.rivals.keys() <= {STRANGER}
         if colour_distance(colours, self.colours) < self.tolerance:
             self.unusual_since, self.tolerance = None, _SIMILAR
@@ -83,6 +88,7 @@ class Identity:
         elif self.unusual_since is None:
             self.unusual_since = time
         elif is_alone and time - self.unusual_since > _BRIEF:  # other light, other clothes, or somebody else
+            self.former = self.former if self.rivals else (self.colours, time)
             self.colours, self.unusual_since, self.rivals = colours, None, {STRANGER: float(time)}
 
     def suspect(self, time: Fraction) -> None:
@@ -97,9 +103,9 @@ class Identity:
 
     def confuse(self, other: Identity, time: Fraction) -> None:
         """Record that this person and another may have been exchanged."""
-        numbers = {self.number, other.number, *self.rivals, *other.rivals}
+        numbers = {self.number, other.number, *self.rivals, *other.rivals} - {STRANGER}
         for each in (self, other):
-            each.rivals = dict.fromkeys(numbers - {each.number}, float(time))
+            each.rivals |= dict.fromkeys(numbers - {each.number}, float(time))
 
 
 @dataclass(eq=False)
@@ -162,7 +168,8 @@ class Identities:
                 best.identity.confuse(other.identity, time)
         is_at_edge = any(min(*each[:2], *(self._size - each[2:4])) < _EDGE for each in (box, best.box))
         if is_at_edge and best.scene == self._scene and time - best.time > _BRIEF:
-            best.identity.rivals[STRANGER] = float(time)  # anybody in the same clothes may have come in
+            # Anybody in the same clothes may have come in.
+            best.identity.rivals[STRANGER], best.identity.former = float(time), None
         return best.identity
 
     def recognise(self, seen: Sequence[tuple[Identity, Float32Array]], time: Fraction) -> None:
@@ -176,6 +183,11 @@ class Identities:
                     del identity.rivals[rival.number]
         for identity, colours in seen:
             identity.learn(colours, time)
+
+    def doubts_of(self, identity: Identity) -> dict[int, float]:
+        """The `rivals` of a person. As long as they may be somebody who may be a stranger, so may they."""
+        times = [each.rivals[STRANGER] for each in self._rivals_of(identity) if STRANGER in each.rivals]
+        return ({STRANGER: max(times)} if times else {}) | identity.rivals
 
     def lookalikes_of(self, identity: Identity) -> frozenset[int]:
         """The lookalikes of a person, and of all whom they may be."""

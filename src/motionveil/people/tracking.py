@@ -41,6 +41,9 @@ _DETECTION_INTERVAL = Fraction(1, 5)  # seconds between keyframes
 _SHORT_SIDE, _CELL = 480, 4  # maximum short side of the images in which people are tracked; side of a cell of masks
 _SECOND_INTERVAL, _SMALL_INTERVAL = 1, 3  # seconds between runs of the second detector, and searches for small people
 _SMALL_SIDES = (640, 1280)  # short sides in pixels of the detector's input for small people; the second for images only
+_FINER = 1.4  # minimum ratio of such a size to the usual one
+_USUAL_SIDE, _CLOSE_SIDE = 320, 160  # the same for everybody, and for people who are close
+_CLOSE = 0.6  # minimum root of the area of their boxes, relative to the short side of the frame
 _SMALL = 0.3  # maximum height of small people, relative to the frame
 _SAME_BOX = 0.3  # minimum intersection over union of the boxes of one person from two detectors, or resolutions
 _HINT, _CONTINUE = 0.02, 0.2  # minimum scores: of hints, and to continue a track
@@ -88,15 +91,16 @@ class PeopleNetworks:
     def __init__(self, detector: Detector | None, pose: Pose | None, second: Detector | None, *, still: bool) -> None:
         self._custom, self._pose, self._second, self._still = detector, pose, second, still
 
-    def detect(self, frame: UInt8Array, *, small: bool, second: bool) -> list[Found]:
-        """Detect people in a frame (H, W, 3), also with very low scores.
+    def detect(self, frame: UInt8Array, sides: Sequence[int], *, small: bool, second: bool) -> list[Found]:
+        """Detect people in a frame (H, W, 3), also with very low scores. sides: see `PersonDetector`.
 
         small: detect small people too, which takes five times as long. second: use the second detector too, if any.
         """
-        found = _listed(self._custom(frame) if self._custom else self._detector(frame, _HINT), frame, "usual")
-        for short_side in _SMALL_SIDES[: 1 + self._still] if small and self._custom is None else ():
-            if short_side / 2 < min(frame.shape[:2]):
-                more = _listed(self._detector.at(short_side)(frame, _HINT), frame, "small")
+        found = _listed(self._custom(frame) if self._custom else self._detector(frame, _HINT, sides), frame, "usual")
+        finer = {min(side, 2 * min(frame.shape[:2])) for side in _SMALL_SIDES[: 1 + self._still]}
+        for side in sorted(finer) if small and self._custom is None else ():
+            if side > _FINER * _USUAL_SIDE:
+                more = _listed(self._detector(frame, _HINT, (side,)), frame, "small")
                 # Of larger people, only parts are detected at this size.
                 found = _joined(found, [each for each in more if each.box[3] - each.box[1] < _SMALL * len(frame)])
         return _joined(found, _listed(self._second(frame), frame, "second")) if second and self._second else found
@@ -171,22 +175,26 @@ class Track:
     Attributes:
         detection: Their latest one.
         seen: Its time in seconds.
+        began: That of their first one.
         shift: (x, y), pixels by which they are assumed to have moved since.
         speed: (x, y) in pixels per second.
         joints: See `Body`, by the index of the frame in the current group; -1 is the last frame of the previous one.
         posed: Time at which a pose was last found; None if they are assumed to be upright in their box.
         searched: Time of the last search for a pose.
+        usual: Their latest box with their usual colours. Later ones may show a foot only, or somebody else too.
         earlier: How they were described in the last frame of the previous group.
     """
 
     identity: Identity
     detection: Detection
     seen: Fraction
+    began: Fraction
     shift: Float32Array = field(default_factory=lambda: np.zeros(2, np.float32))
     speed: Float32Array = field(default_factory=lambda: np.zeros(2, np.float32))
     joints: dict[int, Float32Array] = field(default_factory=dict)
     posed: Fraction | None = None
     searched: Fraction | None = None
+    usual: Float32Array | None = None
     earlier: Person | None = None
 
     @property
@@ -221,6 +229,7 @@ class PeopleTracker:
         self._due = {"small": Fraction(0), "second": Fraction(0)}  # times of the next passes
         self._hints = np.zeros((0, 5), np.float32)
         self._time = Fraction(0)  # of the last keyframe
+        self._sides: tuple[int, ...] = ()  # of the detector's input in it
 
     def advance(self, group: Sequence[Frame]) -> list[FramePeople]:
         """Return the people in each frame of a group. They are detected in its last frame."""
@@ -267,7 +276,8 @@ class PeopleTracker:
         is_due = {name: now >= time for name, time in self._due.items()}
         for name, interval in (("small", _SMALL_INTERVAL), ("second", _SECOND_INTERVAL)):
             self._due[name] = now + interval if is_due[name] else self._due[name]
-        return self._networks.detect(frame, **is_due)
+        self._sides = _input_sides(self._hints, min(frame.shape[:2]), () if is_due["small"] else self._sides)
+        return self._networks.detect(frame, self._sides, **is_due)
 
     def _update(self, detections: list[Detection], poses: _Poses, now: Fraction) -> list[Track]:
         """Continue the tracks into a keyframe, and start tracks for new people. Returns the new tracks."""
@@ -291,10 +301,16 @@ class PeopleTracker:
                 matches[started] = detection
                 new.append(started)
         for track in self._tracks:
-            if track not in matches:
+            # Somebody who was seen once, where there is somebody else now, was a second detection of that person.
+            is_double = track.seen == track.began and any(
+                continuity[track, each] > _OCCLUDED for each in matches.values()
+            )
+            if track not in matches and not is_double:
                 poses.extrapolate(track, seconds, list(matches.values()), now)
         self._tracks += new
         self._check_identities(continuity, matches, now)
+        for track in matches:
+            track.usual = track.box if track.identity.unusual_since is None else track.usual
         return new
 
     def _start(
@@ -313,7 +329,7 @@ class PeopleTracker:
             return None
         present = {track.identity.number for track in seen}
         identity = self._identities.identify(detection.colours, now, detection.box[:4], present)
-        track = Track(identity, detection, now, posed=None if joints is None else now, searched=now)
+        track = Track(identity, detection, now, now, posed=None if joints is None else now, searched=now)
         poses.add(track, upright_in(detection.box) if joints is None else joints)
         return track
 
@@ -348,8 +364,17 @@ class PeopleTracker:
 
     def _end(self, tracks: Sequence[Track]) -> None:
         for track in tracks:
-            self._identities.lose(track.identity, track.seen, track.detection.box[:4])
+            self._identities.lose(track.identity, track.seen, track.box if track.usual is None else track.usual)
         self._tracks = [track for track in self._tracks if track not in tracks]
+
+
+def _input_sides(boxes: Float32Array, short_side: int, last: tuple[int, ...]) -> tuple[int, ...]:
+    """Choose the input sizes of the detector, given its boxes (n, 5) and sizes in the last keyframe, if any."""
+    sizes = np.sqrt((boxes[:, 2:4] - boxes[:, :2]).prod(1)[boxes[:, 4] >= _CONTINUE]) / short_side
+    # Never twice in a row, as somebody may appear far away.
+    if _USUAL_SIDE in last and len(sizes) and sizes.min() >= _CLOSE:
+        return (_CLOSE_SIDE,)
+    return (_CLOSE_SIDE, _USUAL_SIDE) if not last or sizes.max(initial=0) >= _CLOSE else (_USUAL_SIDE,)
 
 
 def _continuity(track: Track, detection: Detection) -> float:
@@ -418,7 +443,7 @@ def _described(
         outlines = () if track.posed is not None else tuple(each + track.shift / factors for each in outlines)
     person = Person(
         identity.number, np.zeros(0, np.float32), outlines, None, track.posed is not None,
-        tuple(sorted(identity.rivals.items())), identities.lookalikes_of(identity),
+        tuple(sorted(identities.doubts_of(identity).items())), identities.lookalikes_of(identity),
         is_recognised=identity.unusual_since is None and (track.seen == now or track.detection.source != "usual"),
     )  # fmt: skip
     between, track.earlier = person, person

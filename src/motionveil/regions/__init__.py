@@ -4,9 +4,10 @@ from collections.abc import Callable
 
 from .false_detection import FalseDetection
 from .following import Doubt, doubt_messages
+from .kept_people import KeptPeople, Pick, may_be_visible
 from .mask_video import MaskVideo
 from .objects import Objects
-from .people import Everybody, HeadSaliency, KeptPeople, Pick, may_be_visible
+from .people import Everybody, HeadSaliency
 from .region import (
     Difference,
     FigureOnGround,

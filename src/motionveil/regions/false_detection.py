@@ -10,7 +10,7 @@ from .. import ops
 from .._core.errors import OptionError
 from .._core.types import Clip, DeviceFloats, Person
 from ..people.body import occupied
-from .people import Pick, check_place, check_times
+from .kept_people import Pick, check_place, check_times
 from .region import Derived, Region
 
 _SHORT_SIDE = 144  # short side of the tracking grid, in cells

@@ -12,6 +12,7 @@ from typing import Any, get_args
 import numpy as np
 
 from .. import ops
+from .._core.concurrency import one_ahead
 from .._core.errors import OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Part, Person, Point, UInt8Array
@@ -202,7 +203,7 @@ class TemplateSaliency:
         return f"TemplateSaliency({', '.join(template.name for template in self.templates)})"
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
-        """Opacity (T, H, W) of each clip; reads `keyframe_every` frames and `look_back` seconds ahead."""
+        """Opacity (T, H, W) of each clip; reads two keyframes and `look_back` seconds ahead."""
         return (each.opacity for each in self.see(clips))
 
     def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
@@ -216,11 +217,11 @@ class TemplateSaliency:
         following = Following(coverage.hold, coverage.look_back, self.on_doubt)
         last: Detections | None = None
         waiting: deque[PendingFrame] = deque()
-        for group in groups_of(
+        groups = groups_of(
             clips, self.section, seconds=coverage.keyframe_seconds, every=coverage.keyframe_every,
             surprise=coverage.surprise, recheck=coverage.recheck, checker=self.checker,
-        ):  # fmt: skip
-            key = detector(group)
+        )  # fmt: skip
+        for group, key in one_ahead(detector, groups):
             shape = (key.opacity.shape[0], key.opacity.shape[1])
             flows = [None if frame.flow is None else ops.resize_flow(frame.flow, shape) for frame in group]
             places = positions(shape, flows, device=ops.device_of(group[-1].image))

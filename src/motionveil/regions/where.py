@@ -8,10 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from .._core.errors import OptionError
+from ..detection.people import Segmenter
 from .false_detection import FalseDetection
 from .following import Doubt
+from .kept_people import KeptPeople, Pick
 from .mask_video import MaskVideo
-from .people import KeptPeople, Pick
 from .region import Difference, FigureOnGround, Intersection, Inverse, Region, Strength, Things, Union
 from .shapes import MovingShape, Polygon, Rectangle, Shape, ShapeStep, Stroke, WholeFrame
 
@@ -103,6 +104,7 @@ class Where:
         skip: int = 0,
         whole: bool = True,
         on_doubt: Callable[[Doubt], None] | None = None,
+        segmenter: Segmenter | None = None,
     ) -> Region:
         """Build the region.
 
@@ -113,7 +115,7 @@ class Where:
             on_ground: Whether the selection, or its inverse, is the figure, and all around it is replaced too; see
                 `FigureOnGround`.
             skip: Passed to `MaskVideo`, along with `whole`.
-            on_doubt: See `KeptPeople`.
+            on_doubt: Passed to `KeptPeople`, along with `segmenter`.
         """
 
         def masked(paths: Sequence[str | Path]) -> list[Region]:
@@ -137,9 +139,11 @@ class Where:
         if self.keeps_people:
             assert heads is not None
             if self.keep or self.keep_people:
-                kept.append(KeptPeople(heads, self.keep_people, picks=self.keep, on_doubt=on_doubt))
+                kept.append(
+                    KeptPeople(heads, self.keep_people, picks=self.keep, on_doubt=on_doubt, segmenter=segmenter)
+                )
             if self.only_people:
-                kept.append(KeptPeople(heads, self.only_people, others=True, on_doubt=on_doubt))
+                kept.append(KeptPeople(heads, self.only_people, others=True, on_doubt=on_doubt, segmenter=segmenter))
         if kept:
             region = Difference(region, _any(kept))
         return region if self.strength == 1 else Strength(region, self.strength)

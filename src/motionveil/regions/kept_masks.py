@@ -1,0 +1,233 @@
+"""The pixels of people who stay visible: from the embedded detector, or from a segmenter that follows them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from .. import ops
+from .._core.types import DeviceFloats, Float32Array, Part, Person
+from ..detection.frames import Frame
+from ..detection.people import Segmentation, Segmenter
+from ..people.body import body_model, head_of, occupied, silhouette, torso_of
+from ..people.identity import DIFFERENT, colour_distance, colours_of
+from .people import CLOTHES
+
+_OWN, _FOREIGN = 0.5, 0.3  # probabilities from which a cell shows a kept person, and somebody else
+_CARRIED = 0.9  # minimum probability of a cell that optical flow has carried from an earlier mask
+_SAME_MASK = 0.3  # minimum intersection over union of a track and its mask
+_APART, _MOSTLY = 0.2, 0.6  # fractions of a mask inside another: at most if it is beside it, at least if part of it
+_RIM = 4  # cells by which the detector's masks may exceed a person
+# Relative to the root of their area: the background around people that stays visible too; the distance from others.
+_BORDER, _GAP = 0.3, 0.03
+
+_SAME_HEAD = 0.5  # maximum distance of a detected head from that of a kept person for it to be theirs, in torsos
+_FRAGMENT, _AROUND_HEAD = 0.15, 0.3  # maximum area of a fragment of a head, and distance from it; relative to the head
+
+_OCCLUDED = 1  # seconds for which a segmenter may miss somebody
+_LEARNING_RATE = np.float32(0.03)  # weight of a frame in their usual colours
+
+
+class Kept(NamedTuple):
+    """Who stays visible in a frame.
+
+    Attributes:
+        people: Those who are certain.
+        wants: Whether somebody with a number should be visible.
+        neighbours: The numbers of the hidden people who have lately overlapped them.
+    """
+
+    people: Sequence[Person]
+    wants: Callable[[int], bool]
+    neighbours: Collection[int]
+
+
+class Shown(NamedTuple):
+    """The numbers of the people who are shown, their cells, and the cells that may show anybody else."""
+
+    numbers: Collection[int]
+    own: ops.Mask
+    foreign: ops.Mask
+
+
+class Scene:
+    """The tracked people of a frame, its segmentation, and the opacity (H, W) of all heads, on a grid of `shape`."""
+
+    def __init__(self, frame: Frame, found: Segmentation, heads: DeviceFloats) -> None:
+        self.frame, self.cell = frame, max(1.0, min(heads.shape) / (2 * min(found.somebody.shape)))
+        self.shape = round(heads.shape[0] / self.cell), round(heads.shape[1] / self.cell)
+        self.heads = ops.to_host(ops.resize_map(heads, self.shape)) >= 0.5
+        self.somebody = ops.resize_map(found.somebody, self.shape)
+        self.masks = [ops.resize_map(each, self.shape) for each in found.masks]
+        self.tracks = {person.number: silhouette(person, self.shape, self.cell) for person in frame.people}
+        self.owners = _owners(self.tracks, [each >= _OWN for each in self.masks])
+
+    def probability(self, person: Person) -> Float32Array:
+        """For each cell, that it shows a tracked person."""
+        others = [each for number, each in self.tracks.items() if number != person.number]
+        others += [each >= _FOREIGN for index, each in enumerate(self.masks) if index != self.owners.get(person.number)]
+        is_free, track = ~np.any([np.zeros(self.shape, bool), *others], axis=0), self.tracks[person.number]
+        if person.number in self.owners:  # thin limbs are often missing from masks
+            return ops.greatest(
+                [self.masks[self.owners[person.number]], (self.arms(person, 0) & is_free).astype(np.float32)]
+            )
+        return np.asarray(track & is_free[track].all(), np.float32)  # too small to be segmented, but alone
+
+    def arms(self, person: Person, margin: float) -> ops.Mask:
+        """The visible arms and hands of a person, which are often segmented with somebody behind them."""
+        mask, model = np.zeros(self.shape, np.uint8), body_model()
+        is_arm = np.isin(model.colours, (Part.ARM, Part.HAND)) & model.visible(person.joints) & person.has_pose
+        ops.draw_polygons(mask, model.outlines(person.joints, margin)[is_arm] / self.cell, 1)
+        return mask > 0
+
+
+class DetectedMasks:
+    """Shows the people of one video while they are certain, by the masks of the detector."""
+
+    def __init__(self) -> None:
+        self._carried: Float32Array | None = None  # their last mask without anybody behind them, moved along
+
+    def resume(self, frame: Frame, kept: Kept) -> bool:
+        """Advance to the next frame. Returns whether anybody may be shown in it; then call `shown`."""
+        if not kept.people or frame.flow is None:
+            self._carried = None
+        elif self._carried is not None:
+            flow = ops.resize_flow(frame.flow, (self._carried.shape[0], self._carried.shape[1]))
+            self._carried = ops.warp(self._carried, ops.to_host(flow))
+        return bool(kept.people)
+
+    def shown(self, scene: Scene, kept: Kept) -> Shown:
+        """Who is shown in this frame, and where."""
+        numbers, theirs = {each.number for each in kept.people}, np.sum(list(map(scene.probability, kept.people)), 0)
+        own, foreign = theirs >= _OWN, scene.somebody - theirs >= _FOREIGN
+        if scene.owners.keys() >= set(kept.neighbours):
+            self._carried = ops.as_float32(own)
+        else:  # somebody who has vanished behind a kept person may show anywhere around them, as part of their mask
+            self._carried = own * (np.float32(0) if self._carried is None else self._carried)
+            known = self._carried >= _CARRIED
+            for person in kept.people:
+                limbs = occupied([Person(0, person.joints)], scene.shape, cell=scene.cell, margin=CLOTHES)
+                known |= limbs if person.has_pose else scene.tracks[person.number]
+            foreign |= ~(own & known)
+        for person in scene.frame.people:
+            if person.number not in numbers:
+                foreign |= (scene.tracks[person.number] & ~own) | scene.arms(person, CLOTHES / 2)
+        return Shown(numbers, own, foreign | _other_heads(scene.heads & ~foreign, own, kept.people, scene.cell))
+
+
+@dataclass
+class _Followed:
+    """Somebody whom a segmenter follows: its memory, when it last found them, and their usual colours.
+
+    others: the numbers of people who are somebody else. A kept person whom the tracker has lost gets a new number.
+    """
+
+    memory: Any
+    seen: Fraction
+    colours: Float32Array
+    others: set[int]
+
+
+class FollowedMasks:
+    """Like `DetectedMasks`, with a segmenter that follows people from a frame in which they are certain.
+
+    It may go on with somebody else after losing a person. A silhouette is therefore hidden if it has other colours, or
+    is that of a hidden person. After a second of that, and after cuts, it begins anew when the tracker is certain.
+    never: the numbers of people who are hidden in any case.
+    """
+
+    def __init__(self, segmenter: Segmenter, never: Collection[int]) -> None:
+        self._segmenter, self._never, self._people = segmenter, never, dict[int, _Followed]()
+
+    def resume(self, frame: Frame, kept: Kept) -> bool:
+        self._people = {n: each for n, each in self._people.items() if kept.wants(n) and frame.flow is not None}
+        return bool(kept.people or self._people)
+
+    def shown(self, scene: Scene, kept: Kept) -> Shown:
+        image, now = ops.to_host(scene.frame.image), scene.frame.pts
+        small, own, numbers = ops.resize_image(image, scene.shape), np.zeros(scene.shape, bool), set[int]()
+        for person in kept.people:
+            if person.number not in self._people and (mask := scene.probability(person) >= _OWN).any():
+                memory = self._segmenter.start(_prompt(mask))
+                self._people[person.number] = _Followed(memory, now, colours_of(small, mask), set(self._never))
+        hidden = {
+            person.number: scene.masks[scene.owners[person.number]] >= _OWN
+            for person in scene.frame.people
+            if person.number in scene.owners and person.is_recognised
+            and not any(map(kept.wants, (person.number, *dict(person.rivals))))
+        }  # fmt: skip
+        found = self._segmenter(image, [each.memory for each in self._people.values()])
+        for (number, each), logits in zip(list(self._people.items()), found, strict=True):
+            mask = whole = ops.resize_map(logits, scene.shape) > 0
+            for other, theirs in hidden.items():
+                if whole[theirs].mean() < _APART:
+                    each.others.add(other)
+                elif whole[theirs].mean() > _MOSTLY and other in each.others:
+                    mask = mask & ~theirs
+            colours = colours_of(small, mask)
+            if 2 * mask.sum() > whole.sum() and colour_distance(colours, each.colours) < DIFFERENT:
+                own, numbers, each.seen = own | mask, numbers | {number}, now
+                each.colours = each.colours + _LEARNING_RATE * (colours - each.colours)
+            elif now - each.seen > _OCCLUDED:
+                del self._people[number]
+        foreign = (scene.somebody >= _FOREIGN) & ~own
+        if len(numbers) == len(kept.people) and not kept.neighbours:  # then a thin rim is their own
+            foreign &= ops.dilate_mask(foreign & ~ops.dilate_mask(own, _RIM), _RIM)
+        return Shown(numbers, own, foreign)
+
+
+def with_border(shown: Shown) -> Float32Array:
+    """1 on the people who are shown and on the background around them, at a distance from anybody else, (h, w)."""
+    if not shown.own.any():
+        return np.zeros(shown.own.shape, np.float32)
+    to_own, to_foreign = ops.depth(~shown.own), ops.depth(~shown.foreign)
+    length = float(shown.own.sum() / len(shown.numbers)) ** 0.5
+    return np.asarray((to_own <= _BORDER * length + 2) & (to_foreign > 1 + _GAP * length + 2 * to_own), np.float32)
+
+
+def _prompt(mask: ops.Mask) -> Float32Array:
+    """The box of a mask and its innermost point, see `Segmenter.start`."""
+    rows, columns = ops.box_of(mask)
+    y, x = divmod(int(ops.depth(np.pad(mask, 1))[1:-1, 1:-1].argmax()), mask.shape[1])
+    points = [(columns.start, rows.start), (columns.stop, rows.stop), (x + 0.5, y + 0.5)]
+    return np.asarray(np.divide(points, mask.shape[::-1]), np.float32)
+
+
+def _owners(tracks: Mapping[int, ops.Mask], masks: Sequence[ops.Mask]) -> dict[int, int]:
+    """The index of the mask of each tracked person, by number, where neither fits anybody else nearly as well."""
+    overlaps = np.array([[(a & b).sum() / max(1, (a | b).sum()) for b in masks] for a in tracks.values()])
+    found = {}
+    for row, number in enumerate(tracks if masks else ()):
+        index = int(overlaps[row].argmax())
+        if overlaps[row, index] >= max(_SAME_MASK, 1.5 * np.delete(overlaps[:, index], row).max(initial=0)):
+            found[number] = index
+    return found
+
+
+def _other_heads(heads: ops.Mask, own: ops.Mask, kept: Sequence[Person], cell: float) -> ops.Mask:
+    """The pieces of a mask of heads (h, w) that belong to none of the `kept` people, whose cells are `own`.
+
+    Two people may be segmented as one, such as somebody who carries a child.
+    """
+    count, numbers = ops.pieces(heads)
+    is_other = np.arange(count + 1) > 0
+    areas = np.bincount(numbers.ravel(), minlength=count + 1)
+    sizes = np.bincount(numbers[own], minlength=count + 1) * is_other
+    rows, columns = np.indices(heads.shape) * cell
+    for person in kept:
+        if person.has_pose:
+            x, y = head_of(person.joints)
+            near = np.hypot(columns - x, rows - y) < _SAME_HEAD * torso_of(person.joints)
+        else:
+            near = silhouette(person, heads.shape, cell)
+        # One head for each person.
+        head = int((np.bincount(numbers[near], minlength=count + 1) * (sizes > 0)).argmax())
+        if head:  # with its fragments, such as an ear
+            box = ops.box_of(numbers == head, int(_AROUND_HEAD * areas[head] ** 0.5))
+            is_inside = np.bincount(numbers[box][own[box]], minlength=count + 1) > _MOSTLY * areas
+            is_other[is_inside & (areas < _FRAGMENT * areas[head])] = is_other[head] = False
+    return np.asarray(is_other[numbers])
