@@ -19,8 +19,8 @@ DETECTOR_PATH = ASSETS / "people_detector.onnx"
 FEATURES = ("near", "middle", "far", "fused")  # intermediate outputs of the encoder, with strides 8, 16, 32 and 8
 _STRIDE, _MULTIPLE = 8, 32
 BOX_WEIGHT = 6.0  # weight of the overlap of boxes against the squared distance of embeddings, as in training
-_BEST_SIZE = 150  # root of the area of a box, in pixels of the input, that the network segments best
-_SPREAD = 0.65  # of the logarithms of sizes that it segments well
+SIDE = 320  # usual short side of the input, in pixels
+_LARGE, _STEEPNESS = 200, 8  # `size_of` a box in the input from which a smaller input is better, and how sharply
 _SAME = 1.0  # minimum `_affinity` of two peaks of one person
 _NOBODY = -2.0  # the affinity with which somebody who was not detected competes for each cell
 _FAINT = 0.02  # probability of people below which a cell has no owner
@@ -82,40 +82,44 @@ class PersonDetector:
         self._encoder = load_network(FileSource.read(ENCODER_PATH, FEATURES, dynamic=True), threads=threads)
         self._detector = load_network(FileSource.read(DETECTOR_PATH, dynamic=True), threads=threads)
 
-    def __call__(self, frame: DeviceImage, least: float = 0.2, short_sides: Sequence[int] = (320,)) -> Segmentation:
+    def __call__(self, frame: DeviceImage, least: float = 0.2, side: int = SIDE, *, close: bool = True) -> Segmentation:
         """Find the people with a score of at least `least` in a frame (H, W, 3) uint8 RGB.
 
-        short_sides: input sizes of the network in pixels, see `fused`. Each suits people from a tenth of it to all.
+        side: the short side of the network's input in pixels; people must be a tenth as tall. close: if there are large
+        people, which the network splits into several, look at half of that size too, see `fused`.
         """
-        height, width = frame.shape[:2]
-        outputs = []
-        for side in short_sides:
-            scale = min(side / min(height, width), 3 * side / max(height, width))
-            image = ops.resize_image(frame, fitting_size(height * scale, width * scale, _MULTIPLE))
-            outputs.append(ops.to_host(self._detector(*self._encoder(ops.to_host(image)[None]))[0])[0])
-        found = decoded(fused(outputs), least)
-        factors = np.tile(np.array([width, height]) / found.somebody.shape[::-1] / _STRIDE, 2)
-        found.boxes[:, :4] = (found.boxes[:, :4] * factors).clip(0, [width, height, width, height])
+        output = self._output(frame, side)
+        found = decoded(output, least)
+        if close and (size_of(found.boxes)[: len(found.masks)] >= _LARGE).any():
+            found = decoded(fused(output, self._output(frame, side // 2)), least)
+        limits = np.array(frame.shape[1::-1] * 2)
+        found.boxes[:, :4] = (found.boxes[:, :4] * limits / (output.shape[:0:-1] * 2) / _STRIDE).clip(0, limits)
         return found
 
+    def _output(self, frame: DeviceImage, side: int) -> Float32Array:
+        height, width = frame.shape[:2]
+        scale = min(side / min(height, width), 3 * side / max(height, width))
+        image = ops.resize_image(frame, fitting_size(height * scale, width * scale, _MULTIPLE))
+        return ops.to_host(self._detector(*self._encoder(ops.to_host(image)[None]))[0])[0]
 
-def fused(outputs: Sequence[Float32Array]) -> Float32Array:
-    """Combine outputs (14, h, w) for several sizes of one frame on the finest grid, see `decoded`.
 
-    The network splits people who are too large, and merges or misses those who are too small. Each cell therefore
-    prefers the output in which its person has the best size. Embeddings are not comparable, and are concatenated.
+def size_of(boxes: Float32Array) -> Float32Array:
+    """The root of the area of each box, (n,)."""
+    return np.asarray(np.sqrt((boxes[:, 2:4] - boxes[:, :2]).prod(1)), np.float32)
+
+
+def fused(fine: Float32Array, coarse: Float32Array) -> Float32Array:
+    """Combine the outputs (14, h, w) for a frame and a smaller copy, which counts on large people; see `decoded`.
+
+    Their embeddings are not comparable, and are concatenated: the result has 22 channels.
     """
-    if len(outputs) == 1:
-        return outputs[0]
-    shape = max((each.shape[1], each.shape[2]) for each in outputs)
-    maps = np.array([[ops.resize_map(channel, shape) for channel in each] for each in outputs])
-    scales = np.array([each.shape[:0:-1] * 2 for each in outputs], np.float32)[..., None, None]
-    scales /= scales.max(0)
-    maps[:, 1:5] /= scales
-    log_size = np.log((maps[:, 1] + maps[:, 3]) * (maps[:, 2] + maps[:, 4]) + 1).mean(0) / 2
-    weights = np.exp(-(((log_size + np.log(scales[:, :1] / _BEST_SIZE)) / _SPREAD) ** 2).clip(max=80))
-    weights /= weights.sum(0)
-    return np.concatenate([(weights * maps[:, :6]).sum(0), *(np.sqrt(weights) * maps[:, 6:])])
+    factors = np.divide(fine.shape[:0:-1] * 2, coarse.shape[:0:-1] * 2, dtype=np.float32)
+    coarse = np.stack([ops.resize_map(channel, (fine.shape[1], fine.shape[2])) for channel in coarse])
+    coarse[1:5] *= factors[:, None, None]
+    size = np.prod([(each[1] + each[3]) * (each[2] + each[4]) for each in (fine, coarse)], 0) ** 0.25
+    weight = 1 - 1 / (1 + (size / _LARGE) ** _STEEPNESS)
+    mean = (1 - weight) * fine[:6] + weight * coarse[:6]
+    return np.concatenate([mean, np.sqrt(1 - weight) * fine[6:], np.sqrt(weight) * coarse[6:]])
 
 
 def decoded(output: Float32Array, least: float) -> Segmentation:

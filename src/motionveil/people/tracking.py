@@ -28,7 +28,7 @@ from .._core.errors import InputError, OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, Float32Array, Person, UInt8Array
 from ..detection.frames import Frame, groups_of, per_clip
-from ..detection.people import Body, PersonDetector, PoseEstimator, Segmentation, Square, overlap
+from ..detection.people import SIDE, Body, PersonDetector, PoseEstimator, Segmentation, Square, overlap, size_of
 from .body import JOINTS, TRUNK, box_of, occupied, pose_distance, silhouette, stabilised, torso_of, upright_in
 from .identity import DIFFERENT, Identities, Identity, colour_distance, colours_of
 
@@ -42,9 +42,8 @@ _SHORT_SIDE, _CELL = 480, 4  # maximum short side of the images in which people 
 _SECOND_INTERVAL, _SMALL_INTERVAL = 1, 3  # seconds between runs of the second detector, and searches for small people
 _SMALL_SIDES = (640, 1280)  # short sides in pixels of the detector's input for small people; the second for images only
 _FINER = 1.4  # minimum ratio of such a size to the usual one
-_USUAL_SIDE, _CLOSE_SIDE = 320, 160  # the same for everybody, and for people who are close
-_CLOSE = 0.6  # minimum root of the area of their boxes, relative to the short side of the frame
-_SMALL = 0.3  # maximum height of small people, relative to the frame
+_CLOSE = 0.7  # minimum `size_of` people for whom half of the usual input suffices, relative to the short side
+_SMALL = 0.5  # maximum height of small people, relative to the frame
 _SAME_BOX = 0.3  # minimum intersection over union of the boxes of one person from two detectors, or resolutions
 _HINT, _CONTINUE = 0.02, 0.2  # minimum scores: of hints, and to continue a track
 _START, _START_WITHOUT_POSE = 0.3, 0.45  # and to start one
@@ -91,16 +90,16 @@ class PeopleNetworks:
     def __init__(self, detector: Detector | None, pose: Pose | None, second: Detector | None, *, still: bool) -> None:
         self._custom, self._pose, self._second, self._still = detector, pose, second, still
 
-    def detect(self, frame: UInt8Array, sides: Sequence[int], *, small: bool, second: bool) -> list[Found]:
-        """Detect people in a frame (H, W, 3), also with very low scores. sides: see `PersonDetector`.
+    def detect(self, frame: UInt8Array, side: int, *, small: bool, second: bool) -> list[Found]:
+        """Detect people in a frame (H, W, 3), also with very low scores. side: see `PersonDetector`.
 
         small: detect small people too, which takes five times as long. second: use the second detector too, if any.
         """
-        found = _listed(self._custom(frame) if self._custom else self._detector(frame, _HINT, sides), frame, "usual")
-        finer = {min(side, 2 * min(frame.shape[:2])) for side in _SMALL_SIDES[: 1 + self._still]}
-        for side in sorted(finer) if small and self._custom is None else ():
-            if side > _FINER * _USUAL_SIDE:
-                more = _listed(self._detector(frame, _HINT, (side,)), frame, "small")
+        found = _listed(self._custom(frame) if self._custom else self._detector(frame, _HINT, side), frame, "usual")
+        finer = {min(each, 2 * min(frame.shape[:2])) for each in _SMALL_SIDES[: 1 + self._still]}
+        for larger in sorted(finer) if small and self._custom is None else ():
+            if larger > _FINER * SIDE:
+                more = _listed(self._detector(frame, _HINT, larger, close=False), frame, "small")
                 # Of larger people, only parts are detected at this size.
                 found = _joined(found, [each for each in more if each.box[3] - each.box[1] < _SMALL * len(frame)])
         return _joined(found, _listed(self._second(frame), frame, "second")) if second and self._second else found
@@ -229,7 +228,7 @@ class PeopleTracker:
         self._due = {"small": Fraction(0), "second": Fraction(0)}  # times of the next passes
         self._hints = np.zeros((0, 5), np.float32)
         self._time = Fraction(0)  # of the last keyframe
-        self._sides: tuple[int, ...] = ()  # of the detector's input in it
+        self._side = SIDE  # of the detector's input in it
 
     def advance(self, group: Sequence[Frame]) -> list[FramePeople]:
         """Return the people in each frame of a group. They are detected in its last frame."""
@@ -276,8 +275,11 @@ class PeopleTracker:
         is_due = {name: now >= time for name, time in self._due.items()}
         for name, interval in (("small", _SMALL_INTERVAL), ("second", _SECOND_INTERVAL)):
             self._due[name] = now + interval if is_due[name] else self._due[name]
-        self._sides = _input_sides(self._hints, min(frame.shape[:2]), () if is_due["small"] else self._sides)
-        return self._networks.detect(frame, self._sides, **is_due)
+        sizes = size_of(self._hints[self._hints[:, 4] >= _CONTINUE]) / min(frame.shape[:2])
+        # Never twice in a row, as somebody may appear far away.
+        is_close = self._side == SIDE and not is_due["small"] and len(sizes) > 0 and sizes.min() >= _CLOSE
+        self._side = SIDE // 2 if is_close else SIDE
+        return self._networks.detect(frame, self._side, **is_due)
 
     def _update(self, detections: list[Detection], poses: _Poses, now: Fraction) -> list[Track]:
         """Continue the tracks into a keyframe, and start tracks for new people. Returns the new tracks."""
@@ -368,15 +370,6 @@ class PeopleTracker:
         self._tracks = [track for track in self._tracks if track not in tracks]
 
 
-def _input_sides(boxes: Float32Array, short_side: int, last: tuple[int, ...]) -> tuple[int, ...]:
-    """Choose the input sizes of the detector, given its boxes (n, 5) and sizes in the last keyframe, if any."""
-    sizes = np.sqrt((boxes[:, 2:4] - boxes[:, :2]).prod(1)[boxes[:, 4] >= _CONTINUE]) / short_side
-    # Never twice in a row, as somebody may appear far away.
-    if _USUAL_SIDE in last and len(sizes) and sizes.min() >= _CLOSE:
-        return (_CLOSE_SIDE,)
-    return (_CLOSE_SIDE, _USUAL_SIDE) if not last or sizes.max(initial=0) >= _CLOSE else (_USUAL_SIDE,)
-
-
 def _continuity(track: Track, detection: Detection) -> float:
     """How well a detection fits the assumed place of a person: the mean IoU of their masks and of their boxes."""
     of_boxes = float(overlap(track.box, detection.box[None])[0])
@@ -391,10 +384,12 @@ def _matched(continuity: dict[tuple[Track, Detection], float]) -> dict[Track, De
     """Assign detections to tracks greedily: by place, colours and score."""
     scores = {}
     for (track, detection), value in continuity.items():
-        if (
-            value >= _MIN_CONTINUITY
-            and (distance := colour_distance(detection.colours, track.identity.colours)) < DIFFERENT
-        ):
+        if value < _MIN_CONTINUITY:
+            continue
+        # The colours of people in motion change faster than their running average.
+        known = track.identity.colours, *[track.detection.colours] * (track.identity.unusual_since is None)
+        distance = min(colour_distance(detection.colours, each) for each in known)
+        if distance < DIFFERENT:
             scores[track, detection] = value + 1 - 1.2 * distance
     matches: dict[Track, Detection] = {}
     for track, detection in sorted(scores, key=lambda pair: -scores[pair] - 0.5 * float(pair[1].box[4])):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from fractions import Fraction
-from functools import cached_property, partial
+from functools import cached_property
 from math import inf
 from typing import NamedTuple
 
@@ -22,7 +22,6 @@ from .kept_masks import DetectedMasks, FollowedMasks, Kept, Scene, with_border
 from .people import CELL, CLOTHES
 from .region import Derived, Region
 
-_SIDES = (160, 320)  # input sizes of the detector in pixels
 _TOUCHING, _LATELY = 0.03, 4  # minimum IoU of the boxes of people who overlap; seconds for which one may hide the other
 _TOLERANCE, _LATE = Fraction(1, 10_000), Fraction(1, 2)  # seconds by which a frame may come before a pick, and after it
 
@@ -103,7 +102,7 @@ class KeptPeople(Derived):
 
     @cached_property
     def _detector(self) -> Callable[[DeviceImage], Segmentation]:
-        return self._custom or partial(PersonDetector(threads=share_of_cores(2)), short_sides=_SIDES)
+        return self._custom or PersonDetector(threads=share_of_cores(2))
 
 
 def may_be_visible(person: Person, numbers: Collection[int], *, others: bool = False) -> bool:
