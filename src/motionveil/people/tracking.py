@@ -62,6 +62,7 @@ _HELD, _HELD_WITH_POSE = {"usual": 0.5, "small": 1.1, "second": 1.1}, {"usual": 
 # Poses.
 _POSE_INTERVAL, _RETRY = Fraction(1, 10), 1  # seconds between poses, and between searches for one that was not found
 _MIN_CERTAINTY = 0.5  # of a pose
+_LARGE, _ON_LARGE = 0.6, 0.7  # `size_of` people, relative to the short side, who need this `_share_on` their mask
 _SAME_POSE = 0.4  # maximum `pose_distance` of two poses of the same person
 _REST = 0.08  # maximum motion of all joints between two keyframes of a person at rest, relative to a torso
 _PART, _SLEEVES = 0.7, 0.1  # minimum fraction of a part of somebody on their limbs; margin around these, in torsos
@@ -534,6 +535,10 @@ class _Poses:
     def _fits(self, body: Body, detection: Detection, everybody: Sequence[Detection]) -> bool:
         """Whether a pose is that of a detected person."""
         if not self._is_new(body) or overlap(box_of(body.joints, self._image), detection.box[None])[0] < 0.25:
+            return False
+        # In close-ups, it finds whole bodies in arms and hair.
+        is_large = size_of(detection.box[None])[0] >= _LARGE * min(self._image.shape[:2])
+        if is_large and _share_on(body.joints, ops.dilate_mask(detection.mask, 2)) < _ON_LARGE:
             return False
         return _share_on(body.joints, detection.mask) >= max(_share_on(body.joints, each.mask) for each in everybody)
 
