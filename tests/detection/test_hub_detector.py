@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.errors import OptionError, WeightsError
-from motionveil.detection.hub_detector import HubDetector
+from motionveil.detection.hub_detector import HubDetector, load_segmenter
 
 transformers = pytest.importorskip("transformers")
 LABELS = {0: "N/A", 1: "person", 2: "car"}
@@ -61,7 +61,7 @@ def test_what_is_wrong_is_said(folder: Path, tmp_path: Path) -> None:
     ("file", "change", "says"),
     [
         ("model.safetensors", lambda data: data[: len(data) // 2], "its files are damaged"),
-        ("config.json", lambda data: data.replace(b'"model_type": "detr"', b'"model_type": "vit"'), "no network that"),
+        ("config.json", lambda data: data.replace(b'"model_type": "detr"', b'"model_type": "vit"'), "no object det"),
         ("preprocessor_config.json", lambda data: data.replace(b"image_mean", b"mean"), "has no image_mean"),
     ],
 )
@@ -114,3 +114,26 @@ def test_words(words: Path) -> None:
     assert (boxes[:, 2:4] <= [90, 60]).all()
     assert detector.knows("anything")
     assert not np.array_equal(boxes, detector.for_labels(["dog"])(FRAME, least=0.0))
+
+
+def test_a_segmenter_follows_several_people_with_a_bounded_memory(tmp_path: Path) -> None:
+    backbone = transformers.Sam2HieraDetConfig(
+        hidden_size=8, blocks_per_stage=[1] * 4, embed_dim_per_stage=[8, 16, 32, 64], global_attention_blocks=[]
+    )
+    vision = transformers.Sam2VisionConfig(backbone_config=backbone, backbone_channel_list=[64, 32, 16, 8])
+    config = transformers.Sam2VideoConfig(vision_config=vision, memory_attention_num_layers=1)
+    transformers.Sam2VideoModel(config).save_pretrained(tmp_path)
+    segmenter, memories = load_segmenter(str(tmp_path), 64), []
+    for index in range(7):
+        if index < 2:
+            memories.append(segmenter.start(np.array([[0.1, 0.1], [0.5, 0.9], [0.3, 0.5]], np.float32)))
+        assert [each.shape for each in segmenter(FRAME, memories)] == [(16, 16)] * len(memories)
+    assert len(memories[0].session.processed_frames) == 1
+    assert len(memories[0].session.output_dict_per_obj[0]["non_cond_frame_outputs"]) == 3
+
+
+def test_a_detector_is_no_segmenter(folder: Path) -> None:
+    with pytest.raises(WeightsError, match="holds no video segmenter"):
+        load_segmenter(str(folder))
+    with pytest.raises(WeightsError, match=r"no segmenter .* download nobody/nothing config\.json model\.safetensors$"):
+        load_segmenter("nobody/nothing")

@@ -1,4 +1,4 @@
-"""People are described, and told apart, by their colours."""
+"""Doubts about who somebody is end when their reason does."""
 
 from __future__ import annotations
 
@@ -7,65 +7,28 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from motionveil._core.types import STRANGER, Float32Array
-from motionveil.people.identity import Identities, Identity, colour_distance, colours_of
+from motionveil._core.types import STRANGER
+from motionveil.people.identity import Identities, Identity
 
-from .test_tracks import BLUE, GREEN, RED
-
-BOX = np.array([10, 10, 40, 110], np.float32)
-
-
-def dressed(*colours: tuple[int, int, int]) -> Float32Array:
-    """The description of stripes of these colours, from top to bottom."""
-    image = np.array(colours, np.uint8).repeat(10, 0)[:, None].repeat(4, 1)
-    return colours_of(image, np.ones(image.shape[:2], bool))
+RED, BLUE, GREEN = (np.tile(each, (2, 1)) for each in np.eye(3, 512, dtype=np.float32))
+BOX = np.array([100, 10, 130, 110], np.float32)
 
 
-def test_colours_tell_shirts_from_trousers_and_hardly_depend_on_light() -> None:
-    assert dressed(RED, BLUE).sum(1) == pytest.approx([1, 1])
-    assert colour_distance(dressed(RED, BLUE), dressed(BLUE, RED)) == pytest.approx(1)
-    assert colour_distance(dressed((100, 100, 100)), dressed((108, 108, 108))) < 0.25
-    assert colour_distance(dressed((20, 20, 20)), dressed((100, 100, 100))) > 0.9
+@pytest.mark.parametrize(("back", "rivals"), [(4, set()), (9, {STRANGER})])
+def test_who_has_their_own_colours_again_soon_is_no_stranger(back: int, rivals: set[int]) -> None:
+    identity = Identity(1, RED)
+    for time in range(3):
+        identity.learn(BLUE, Fraction(time))
+    assert identity.rivals.keys() == {STRANGER}
+    identity.learn(RED, Fraction(back))
+    assert identity.rivals.keys() == rivals
 
 
-def test_an_empty_mask_resembles_nobody() -> None:
-    nothing = colours_of(np.zeros((4, 4, 3), np.uint8), np.zeros((4, 4), bool))
-    assert colour_distance(nothing, dressed(RED)) == 1
-
-
-def test_a_mixture_of_two_people_is_neither() -> None:
-    red, blue = Identity(1, dressed(RED)), Identity(2, dressed(BLUE))
-    assert red.fits_better(dressed(RED), blue)
-    mixture = dressed(RED, BLUE, RED, BLUE)
-    assert not red.fits_better(mixture, blue)
-    assert not blue.fits_better(mixture, red)
-
-
-def test_doubt_spreads_and_nothing_is_learnt_meanwhile() -> None:
-    one, two, three = (Identity(number, dressed(RED)) for number in (1, 2, 3))
-    one.confuse(two, Fraction(1))
-    two.confuse(three, Fraction(2))
-    assert (one.rivals, three.rivals) == ({2: 1}, {1: 2, 2: 2})
-    one.learn(dressed(RED, RED, RED, RED, RED, GREEN), Fraction(3))
-    np.testing.assert_array_equal(one.colours, dressed(RED))
-
-
-def test_a_section_forgets_numbers_but_not_lookalikes() -> None:
+def test_who_has_met_a_stranger_may_be_one_until_they_are_told_apart() -> None:
     identities = Identities()
-    identities.see(np.zeros((120, 400, 3), np.uint8))
-    identities.lose(identities.identify(dressed(RED), Fraction(0), BOX, set()), Fraction(596), BOX)
-    identities.begin(1)
-    again = identities.identify(dressed(RED), Fraction(596), BOX, set())
-    assert (again.number, again.lookalikes) == (1001, frozenset({1}))
-    other = identities.identify(dressed(BLUE), Fraction(597), BOX, {1001})
-    assert not identities.lookalikes_of(other)
-    other.confuse(again, Fraction(598))
-    assert identities.lookalikes_of(other) == {1}
-
-
-def test_who_keeps_other_colours_may_be_a_stranger() -> None:
-    person = Identity(1, dressed(RED))
-    person.learn(dressed(BLUE), Fraction(0))
-    assert (person.unusual_since, person.rivals) == (Fraction(0), {})
-    person.learn(dressed(BLUE), Fraction(2))
-    assert (person.unusual_since, person.rivals) == (None, {STRANGER: 2})
+    one, other = (identities.identify(colours, Fraction(0), BOX, set()) for colours in (RED, GREEN))
+    other.rivals[STRANGER] = 0.0
+    one.confuse(other, Fraction(1))
+    assert identities.doubts_of(one).keys() == {STRANGER, 2}
+    identities.recognise([(one, RED), (other, GREEN)], Fraction(2))
+    assert [identities.doubts_of(each).keys() for each in (one, other)] == [set(), {STRANGER}]

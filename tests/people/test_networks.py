@@ -9,7 +9,7 @@ import pytest
 
 import motionveil
 from motionveil import ops
-from motionveil.detection.people import PersonDetector, PoseEstimator, Square, decoded, overlap
+from motionveil.detection.people import PersonDetector, PoseEstimator, Square, decoded, fused, overlap
 from motionveil.people import People, box_of
 from motionveil.pipeline.people_list import list_people
 from motionveil.pipeline.runner import Window
@@ -31,6 +31,28 @@ def test_cells_belong_to_the_person_whose_box_and_embedding_they_share() -> None
     assert found.boxes == pytest.approx(np.array([[0, 0, 40, 48, 0.8], [24, 0, 64, 48, 0.6]]))
     assert found.masks[:, 3].round().tolist() == [[1] * 4 + [0] * 8, [0] * 4 + [1] * 4 + [0] * 4]
     assert found.somebody[3].round().tolist() == [1] * 10 + [0] * 2
+
+
+@pytest.mark.parametrize(("cells", "count"), [(48, 1), (12, 2)])
+def test_a_smaller_input_joins_the_halves_of_large_people_only(cells: int, count: int) -> None:
+    def output(side: int, *people: tuple[int, int]) -> np.ndarray[tuple[int, ...], np.dtype[np.float32]]:
+        found, (y, x) = np.zeros((14, side, side), np.float32), np.mgrid[:side, :side] * 8 + 3.5
+        for index, (left, right) in enumerate(people):
+            found[1:5, :, left:right] = np.stack([x - 8 * left, y, 8 * right - x, 8 * side - y])[..., left:right]
+            found[5:7, :, left:right] = np.array([9, 3 * index])[:, None, None]
+            found[0, side // 2, (left + right) // 2] = 0.8
+        return found
+
+    half = cells // 2
+    found = decoded(fused(output(cells, (0, half), (half, cells)), output(half, (0, half))), 0.3)
+    assert len(found.boxes) == count
+    assert found.boxes[0, 2:4] == pytest.approx([8 * cells / count, 8 * cells], rel=0.1)
+
+
+@pytest.mark.data
+@pytest.mark.slow
+def test_a_close_up_is_one_person(data_dir: Path) -> None:
+    assert len(list_people(data_dir / "clips" / "carphone_pristine.mp4")) == 1
 
 
 @pytest.mark.data

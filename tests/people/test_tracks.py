@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from motionveil import ops
-from motionveil._core.types import STRANGER, Clip, Person, UInt8Array
+from motionveil._core.types import STRANGER, Clip, Float32Array, Person, UInt8Array
 from motionveil.detection.people import Body, Segmentation, Square
 from motionveil.people import People
 from motionveil.people.body import box_of, stabilised
@@ -154,6 +154,16 @@ def test_a_second_detector_adds_whom_the_first_one_misses() -> None:
         assert len(people) == 2
         assert box_of(people[told[0] - 1].joints)[0] == pytest.approx(300, abs=15)
     assert len(told) == 1
+
+
+def test_somebody_whom_only_a_second_detector_finds_behind_another_stays_tracked() -> None:
+    world, box = World(lambda t: 200), np.array([[196, 10, 228, 110, 1]], np.float32)
+
+    def both(frame: UInt8Array) -> Float32Array:
+        return np.concatenate([world.detect(frame).boxes, box])
+
+    clips = People(world.detect, lambda image, square: Body(standing(0), 0), second=both).stream(world.frames(40))
+    assert {len(frame) for clip in clips for frame in clip.people or ()} == {2}
 
 
 def test_unlikely_boxes_are_hints_and_nobody() -> None:

@@ -106,10 +106,102 @@ def test_somebody_who_has_vanished_behind_them_may_be_part_of_their_mask() -> No
     assert shares[:1] + shares[2:] == [[1, 1], [1, 0], [1, 0], [1, 0], [1, 1], [1, 1]]
 
 
+def test_what_was_theirs_before_somebody_vanished_behind_them_stays_visible() -> None:
+    alone, both = (person(1, 60),), (person(1, 60), person(2, 95))
+    found = iter([segmenting((20, 76), (80, 110)), segmenting((20, 92))])
+    *_, last = keeping(Heads(), [1], detector=lambda frame: next(found)(frame)).stream(film(both, alone, still=True))
+    assert last[0, 50, [28, 60, 88]].tolist() == [1, 1, 0]
+
+
+def test_who_is_tracked_late_inside_their_mask_is_hidden() -> None:
+    alone, both = (person(1, 60),), (person(1, 60), person(2, 80))
+    *_, last = keeping(Heads(), [1], detector=segmenting((44, 92))).stream(film(alone, both, alone, still=True))
+    assert last[0, 50, [60, 88]].tolist() == [1, 0]
+
+
+class Script:
+    """A segmenter that finds somebody between the next pair of columns."""
+
+    def __init__(self, *columns: tuple[int, int]) -> None:
+        self.columns, self.prompts = list(columns), list[Float32Array]()
+
+    def start(self, points: Float32Array) -> None:
+        self.prompts.append(points)
+
+    def __call__(self, frame: object, memories: Sequence[None]) -> list[Float32Array]:
+        logits = np.full(SIZE, -9, np.float32)
+        logits[8:112, slice(*self.columns.pop(0))] = 9
+        return [logits] * len(memories)
+
+
+LEFT, RIGHT, NOWHERE = (44, 76), (164, 196), (0, 0)
+
+
+def followed(clips: list[Clip], script: Script, numbers: Sequence[int] = (1,), **options: Any) -> list[list[float]]:
+    """For each frame, whether the left and the right person are shown."""
+    region = keeping(Heads(), numbers, detector=segmenting(LEFT, RIGHT), segmenter=script, **options)
+    return [each[0, 60, [60, 180]].tolist() for each in region.stream(clips)]
+
+
+def test_a_segmenter_shows_them_while_the_tracker_is_in_doubt() -> None:
+    certain, script, doubts = (person(1, 60), person(2, 180)), Script(LEFT, LEFT, NOWHERE), list[Doubt]()
+    clips = film(in_doubt(0), certain, in_doubt(2), in_doubt(2), still=True)
+    assert followed(clips, script, on_doubt=doubts.append) == [[0, 0], [1, 0], [1, 0], [0, 0]]
+    (prompt,) = script.prompts
+    assert (prompt * SIZE[::-1])[:, 0] == pytest.approx([44, 76, 60], abs=5)
+    assert [doubt.message for doubt in doubts][1:] == [
+        "person 1 is recognised by the segmenter alone from 2.0 s on",
+        "person 1 is hidden from 3.0 s on, until they are recognised",
+    ]
+
+
+def test_a_segmenter_that_goes_on_with_a_hidden_person_begins_anew() -> None:
+    clips, script = (
+        film(*[(person(1, 60), person(2, 180))] * 5, still=True),
+        Script(LEFT, (44, 196), RIGHT, RIGHT, LEFT),
+    )
+    assert followed(clips, script) == [[1, 0], [1, 0], [0, 0], [0, 0], [1, 0]]
+    assert len(script.prompts) == 2
+
+
+def test_a_segmenter_shows_neither_a_second_head_nor_a_neighbour_whom_the_detector_misses() -> None:
+    region = keeping(Heads(Point(60, 17), Point(60, 90)), [1], detector=segmenting(LEFT), segmenter=Script(LEFT))
+    assert shown(region, person(1, 60), person(2, 88))[[17, 90, 50], [60, 60, 84]].tolist() == [1, 0, 0]
+
+
+def test_a_segmenter_that_goes_on_without_the_tracker_is_reported() -> None:
+    doubts = list[Doubt]()
+    clips = film((person(1, 60),), (person(5, 60),), still=True)
+    assert followed(clips, Script(LEFT, LEFT), on_doubt=doubts.append) == [[1, 0], [1, 0]]
+    assert [doubt.message for doubt in doubts] == ["person 1 is recognised by the segmenter alone from 1.0 s on"]
+
+
+def test_a_segmenter_shows_nobody_in_other_colours() -> None:
+    clips = film((person(1, 60),), (), still=True)
+    clips[1].frames[:] = 255
+    assert followed(clips, Script(LEFT, RIGHT)) == [[1, 0], [0, 0]]
+
+
+def test_a_segmenter_stops_at_a_cut_and_at_the_end_of_a_pick() -> None:
+    assert followed(film((person(1, 60),), (person(3, 60),)), Script(LEFT, LEFT)) == [[1, 0], [0, 0]]
+    clips = film(*[(person(1, 60),)] * 2, still=True)
+    assert followed(clips, Script(LEFT, LEFT), (), picks=[Pick(60, 60, 0, 1)]) == [[1, 0], [0, 0]]
+
+
 def test_a_second_head_on_their_silhouette_stays_hidden() -> None:
     found = shown(keeping(Heads(Point(60, 17), Point(68, 50)), [1], detector=segmenting((44, 76))), person(1, 60))
     assert found[17, 60] == 1
     assert found[44:57, 63:74].max() == 0
+
+
+def test_a_fragment_of_their_own_head_is_shown() -> None:
+    class WithEar(Heads):
+        def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+            for found in super().stream(clips):
+                found[:, 8:36, 44:64] = found[:, 16:20, 66:70] = 1
+                yield found
+
+    assert shown(keeping(WithEar(), [1], detector=segmenting((44, 76))), person(1, 60))[18, 68] == 1
 
 
 def test_who_is_behind_somebody_stays_hidden() -> None:
@@ -186,9 +278,13 @@ def test_who_looks_like_the_one_to_hide_is_hidden_too() -> None:
     assert shown(keeping(Heads(), [3]), later).max() == 1
 
 
-def film(*frames: tuple[Person, ...]) -> list[Clip]:
-    """One frame a second."""
-    return [Clip(np.zeros((1, *SIZE, 3), np.uint8), t, (Fraction(t),), people=(each,)) for t, each in enumerate(frames)]
+def film(*frames: tuple[Person, ...], still: bool = False) -> list[Clip]:
+    """One frame a second, with cuts in between, or without any motion."""
+    flow = (np.zeros((*SIZE, 2), np.float32),) if still else None
+    return [
+        Clip(np.zeros((1, *SIZE, 3), np.uint8), t, (Fraction(t),), flow, people=(each,))
+        for t, each in enumerate(frames)
+    ]
 
 
 def test_who_was_clicked_is_shown_from_then_on_until_the_end() -> None:
@@ -235,7 +331,7 @@ def test_two_real_people_who_walk_up_to_each_other_and_hug(data_dir: Path) -> No
     covered = np.concatenate([each.opacity for each in everybody.explain(clips)])
     middle = covered.shape[2] // 2
     for x, y, mine, other in (
-        (105, 180, slice(middle), slice(middle, None)),
+        (105, 180, slice(middle), slice(middle + 25, None)),  # the background around a hand is shown too
         (348, 150, slice(middle, None), slice(middle)),
     ):
         method = motionveil.build_obfuscator(where=Where(keep=(Pick(x, y),)))

@@ -99,15 +99,16 @@ def one_ahead(function: Callable[[Item], Result], items: Iterable[Item]) -> Iter
 
     Items are read in the caller's thread, so that they may come from `fork`. Calls never overlap, and are in order.
     """
-    from concurrent.futures import ThreadPoolExecutor  # see `_TASKS`
-
-    with ThreadPoolExecutor(1, "motionveil-ahead") as thread:
-        pending = []
+    given, pending = queue.SimpleQueue[tuple[Item] | None](), deque[Item]()
+    with Stages() as stage:
+        stage.on_stop(lambda: given.put(None))
+        results = stage(function(*each) for each in iter(given.get, None))
         for item in items:
-            pending.append((item, thread.submit(function, item)))
+            given.put((item,))
+            pending.append(item)
             if len(pending) > 1:
-                yield pending[0][0], pending.pop(0)[1].result()
-        yield from ((item, future.result()) for item, future in pending)
+                yield pending.popleft(), next(results)
+        yield from zip(pending, results, strict=False)
 
 
 class Stages:

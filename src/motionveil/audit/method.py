@@ -56,6 +56,8 @@ class KnownMethod:
             weights = [chosen["weights"] for chosen in options if chosen.get("weights") is not None]
             if any(Path(name).name != name or "://" in name for name in map(str, [*weights, *where.all_masks])):
                 return None
+            if preset.segmenter is not None and (Path(preset.segmenter).is_absolute() or ".." in preset.segmenter):
+                return None
             window, size = settings["window"], settings["window"]["size"]
             start, end = (None if window[key] is None else float(window[key]) for key in ("start", "end"))
             rate = Fraction(window["image_rate"]).limit_denominator(100_000)

@@ -109,8 +109,8 @@ _options = option_set(
     _region("--only-person", "only_people", type=Whole(1, 10**9), multiple=True, metavar="NUMBER",
             help="Hide nobody but this person, and whoever cannot be told apart from them. Repeatable."),
     _region("--segmenter", metavar="NAME|DIR",
-            help="Follow visible people with SAM 2, such as facebook/sam2.1-hiera-tiny, also where they touch others. "
-            "Slow."),
+            help="Follow those of --keep-person with SAM 2, such as facebook/sam2.1-hiera-tiny, so that they stay "
+            "visible while they touch others. Slow."),
     shared.PRESET,
     _coverage("--thresholds", type=PAIR, metavar="LOW,HIGH",
               help="Saliency from which pixels change, and are replaced completely."),
@@ -249,6 +249,8 @@ def _where(options: Mapping[str, Any]) -> Where:
     hide, keep = options["hide"], options["keep"]
     if "nothing" in hide and len(hide) > 1:
         raise OptionError(f"--hide {','.join(hide)}: 'nothing' cannot be combined with other names; omit it, or them")
+    if options["segmenter"] is not None and not keep:
+        raise OptionError("--segmenter follows people who stay visible; omit it, or add --keep-person")
     return shared.make(
         Where, options, hide=() if hide == ("nothing",) else hide, objects=options["objects"] or (),
         keep=tuple(person for person in keep if isinstance(person, Pick)),

@@ -43,7 +43,8 @@ class VideoSegmenter:
         config.vision_config.backbone_feature_sizes = [[side // stride] * 2 for stride in (4, 8, 16)]
         config.memory_attention_rope_feat_sizes = [side // 16] * 2
         has_gpu = torch.cuda.is_available()
-        has_bfloat16 = torch.cuda.is_bf16_supported() if has_gpu else torch.cpu.get_capabilities().get("avx512_bf16")
+        capabilities: Any = getattr(torch.cpu, "get_capabilities", dict)()  # missing in older versions
+        has_bfloat16 = torch.cuda.is_bf16_supported() if has_gpu else capabilities.get("avx512_bf16")
         self._model, found = transformers.Sam2VideoModel.from_pretrained(
             folder, config=config, dtype=torch.bfloat16 if has_bfloat16 else torch.float32, use_safetensors=True,
             output_loading_info=True,

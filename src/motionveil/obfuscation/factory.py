@@ -366,7 +366,7 @@ def choose_region(
         Union(*found) if len(found) > 1 else found[0] if found else None,
         _heads(preset, make_extractor) if where.keeps_people else None,
         detected, on_ground=preset.covers_all, skip=skip, whole=whole, on_doubt=on_doubt,
-        segmenter=networks.segmenter if where.keeps_people else None,
+        segmenter=networks.segmenter if where.keep or where.keep_people else None,
     )  # fmt: skip
     return region, choice
 

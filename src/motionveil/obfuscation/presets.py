@@ -109,7 +109,11 @@ class Preset:
         return {
             **{key: getattr(self, key) for key in ("name", "features", "flow", "filler", "strict")},
             **({"on_ground": True} if self.on_ground else {}),
-            **{key: Path(name).name for key in ("detector", "segmenter") if (name := getattr(self, key))},
+            **{  # names on the hub as they are; folders without their place
+                key: Path(name).name if Path(name).is_dir() or Path(name).is_absolute() else name
+                for key in ("detector", "segmenter")
+                if (name := getattr(self, key))
+            },
             "coverage": self.coverage.as_record(),
             **{key: plain(value) for key, value in vars(self).items() if key.endswith("_options")},
         }

@@ -304,10 +304,9 @@ class PeopleTracker:
                 matches[started] = detection
                 new.append(started)
         for track in self._tracks:
-            # Somebody who was seen once, where there is somebody else now, was a second detection of that person.
-            is_double = track.seen == track.began and any(
-                continuity[track, each] > _OCCLUDED for each in matches.values()
-            )
+            # Who was seen once, where there is somebody else now, was a second detection of that person.
+            is_single = track.seen == track.began and track.detection.source == "usual"
+            is_double = is_single and any(continuity[track, each] > _OCCLUDED for each in matches.values())
             if track not in matches and not is_double:
                 poses.extrapolate(track, seconds, list(matches.values()), now)
         self._tracks += new

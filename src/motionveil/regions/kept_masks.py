@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any, NamedTuple
@@ -77,6 +77,13 @@ class Scene:
             )
         return np.asarray(track & is_free[track].all(), np.float32)  # too small to be segmented, but alone
 
+    def around_head(self, person: Person) -> ops.Mask:
+        """The cells in which the head of a tracked person may be."""
+        if not person.has_pose:
+            return self.tracks[person.number]
+        offsets = ops.pixel_grid(*self.shape) * self.cell - head_of(person.joints)
+        return np.asarray(np.linalg.norm(offsets, axis=-1) < _SAME_HEAD * torso_of(person.joints))
+
     def arms(self, person: Person, margin: float) -> ops.Mask:
         """The visible arms and hands of a person, which are often segmented with somebody behind them."""
         mask, model = np.zeros(self.shape, np.uint8), body_model()
@@ -90,6 +97,7 @@ class DetectedMasks:
 
     def __init__(self) -> None:
         self._carried: Float32Array | None = None  # their last mask without anybody behind them, moved along
+        self._neighbours = set[int]()
 
     def resume(self, frame: Frame, kept: Kept) -> bool:
         """Advance to the next frame. Returns whether anybody may be shown in it; then call `shown`."""
@@ -104,7 +112,11 @@ class DetectedMasks:
         """Who is shown in this frame, and where."""
         numbers, theirs = {each.number for each in kept.people}, np.sum(list(map(scene.probability, kept.people)), 0)
         own, foreign = theirs >= _OWN, scene.somebody - theirs >= _FOREIGN
-        if scene.owners.keys() >= set(kept.neighbours):
+        vanished = set(kept.neighbours) - scene.owners.keys()
+        if vanished - self._neighbours:  # they may have been part of that mask all along
+            self._carried = None
+        self._neighbours = set(kept.neighbours)
+        if not vanished:
             self._carried = ops.as_float32(own)
         else:  # somebody who has vanished behind a kept person may show anywhere around them, as part of their mask
             self._carried = own * (np.float32(0) if self._carried is None else self._carried)
@@ -116,7 +128,9 @@ class DetectedMasks:
         for person in scene.frame.people:
             if person.number not in numbers:
                 foreign |= (scene.tracks[person.number] & ~own) | scene.arms(person, CLOTHES / 2)
-        return Shown(numbers, own, foreign | _other_heads(scene.heads & ~foreign, own, kept.people, scene.cell))
+        return Shown(
+            numbers, own, foreign | _other_heads(scene.heads & ~foreign, own, map(scene.around_head, kept.people))
+        )
 
 
 @dataclass
@@ -137,47 +151,57 @@ class FollowedMasks:
 
     It may go on with somebody else after losing a person. A silhouette is therefore hidden if it has other colours, or
     is that of a hidden person. After a second of that, and after cuts, it begins anew when the tracker is certain.
-    never: the numbers of people who are hidden in any case.
     """
 
-    def __init__(self, segmenter: Segmenter, never: Collection[int]) -> None:
-        self._segmenter, self._never, self._people = segmenter, never, dict[int, _Followed]()
+    def __init__(self, segmenter: Segmenter) -> None:
+        self._segmenter, self._people = segmenter, dict[int, _Followed]()
 
     def resume(self, frame: Frame, kept: Kept) -> bool:
         self._people = {n: each for n, each in self._people.items() if kept.wants(n) and frame.flow is not None}
         return bool(kept.people or self._people)
 
     def shown(self, scene: Scene, kept: Kept) -> Shown:
-        image, now = ops.to_host(scene.frame.image), scene.frame.pts
-        small, own, numbers = ops.resize_image(image, scene.shape), np.zeros(scene.shape, bool), set[int]()
-        for person in kept.people:
-            if person.number not in self._people and (mask := scene.probability(person) >= _OWN).any():
-                memory = self._segmenter.start(_prompt(mask))
-                self._people[person.number] = _Followed(memory, now, colours_of(small, mask), set(self._never))
+        masks = self._masks(scene, kept)
+        own = np.any([np.zeros(scene.shape, bool), *masks.values()], axis=0)
+        foreign = (scene.somebody >= _FOREIGN) & ~own
+        if len(masks) == len(kept.people) and not kept.neighbours:  # then a thin rim is their own
+            foreign &= ops.dilate_mask(foreign & ~ops.dilate_mask(own, _RIM), _RIM)
+        for number, track in scene.tracks.items():
+            foreign |= track & ~own & (number not in masks)
+        foreign |= scene.heads & ~ops.dilate_mask(own, _RIM / 2)
+        return Shown(masks, own, foreign | _other_heads(scene.heads & ~foreign, own, masks.values()))
+
+    def _masks(self, scene: Scene, kept: Kept) -> dict[int, ops.Mask]:
+        """The silhouettes that may be shown, by number."""
+        image, now, masks = ops.to_host(scene.frame.image), scene.frame.pts, {}
+        small = ops.resize_image(image, scene.shape)
         hidden = {
             person.number: scene.masks[scene.owners[person.number]] >= _OWN
             for person in scene.frame.people
             if person.number in scene.owners and person.is_recognised
             and not any(map(kept.wants, (person.number, *dict(person.rivals))))
         }  # fmt: skip
+        for person in kept.people:
+            if person.number not in self._people and (mask := scene.probability(person) >= _OWN).any():
+                memory = self._segmenter.start(_prompt(mask))
+                self._people[person.number] = _Followed(memory, now, colours_of(small, mask), set())
+            if person.number in self._people:
+                self._people[person.number].others.update(hidden)
         found = self._segmenter(image, [each.memory for each in self._people.values()])
         for (number, each), logits in zip(list(self._people.items()), found, strict=True):
             mask = whole = ops.resize_map(logits, scene.shape) > 0
             for other, theirs in hidden.items():
                 if whole[theirs].mean() < _APART:
                     each.others.add(other)
-                elif whole[theirs].mean() > _MOSTLY and other in each.others:
+                elif other in each.others:
                     mask = mask & ~theirs
             colours = colours_of(small, mask)
             if 2 * mask.sum() > whole.sum() and colour_distance(colours, each.colours) < DIFFERENT:
-                own, numbers, each.seen = own | mask, numbers | {number}, now
+                masks[number], each.seen = mask, now
                 each.colours = each.colours + _LEARNING_RATE * (colours - each.colours)
             elif now - each.seen > _OCCLUDED:
                 del self._people[number]
-        foreign = (scene.somebody >= _FOREIGN) & ~own
-        if len(numbers) == len(kept.people) and not kept.neighbours:  # then a thin rim is their own
-            foreign &= ops.dilate_mask(foreign & ~ops.dilate_mask(own, _RIM), _RIM)
-        return Shown(numbers, own, foreign)
+        return masks
 
 
 def with_border(shown: Shown) -> Float32Array:
@@ -208,22 +232,16 @@ def _owners(tracks: Mapping[int, ops.Mask], masks: Sequence[ops.Mask]) -> dict[i
     return found
 
 
-def _other_heads(heads: ops.Mask, own: ops.Mask, kept: Sequence[Person], cell: float) -> ops.Mask:
-    """The pieces of a mask of heads (h, w) that belong to none of the `kept` people, whose cells are `own`.
+def _other_heads(heads: ops.Mask, own: ops.Mask, places: Iterable[ops.Mask]) -> ops.Mask:
+    """The pieces of a mask of heads (h, w) that belong to none of the kept people, whose cells are `own`.
 
-    Two people may be segmented as one, such as somebody who carries a child.
+    Two people may be segmented as one, such as somebody who carries a child. places: where each has their head.
     """
     count, numbers = ops.pieces(heads)
     is_other = np.arange(count + 1) > 0
     areas = np.bincount(numbers.ravel(), minlength=count + 1)
     sizes = np.bincount(numbers[own], minlength=count + 1) * is_other
-    rows, columns = np.indices(heads.shape) * cell
-    for person in kept:
-        if person.has_pose:
-            x, y = head_of(person.joints)
-            near = np.hypot(columns - x, rows - y) < _SAME_HEAD * torso_of(person.joints)
-        else:
-            near = silhouette(person, heads.shape, cell)
+    for near in places:
         # One head for each person.
         head = int((np.bincount(numbers[near], minlength=count + 1) * (sizes > 0)).argmax())
         if head:  # with its fragments, such as an ear

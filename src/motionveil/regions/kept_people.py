@@ -57,6 +57,7 @@ class KeptPeople(Derived):
         on_doubt: Called with each moment at which a person who should stay visible is hidden.
         detector: Segments people in a frame (H, W, 3). Default: the embedded `PersonDetector`.
         segmenter: Follows their silhouettes from a frame in which they are certain, also while they touch others.
+            Not with `others`.
 
     Raises:
         OptionError: While streaming, if there is nobody at a selected point.
@@ -75,6 +76,8 @@ class KeptPeople(Derived):
     ) -> None:
         for pick in picks:
             check_times(pick)
+        if others and segmenter is not None:
+            raise OptionError("a segmenter follows selected people only; omit `segmenter` or `others`")
         self.parts, self._custom, self._segmenter = (heads,), detector, segmenter
         self.numbers, self.others, self.picks, self.on_doubt = frozenset(numbers), others, tuple(picks), on_doubt
 
@@ -84,8 +87,8 @@ class KeptPeople(Derived):
 
     def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
-        selection, never = _Selection(self), self.numbers if self.others else ()
-        masks = DetectedMasks() if self._segmenter is None else FollowedMasks(self._segmenter, never)
+        selection = _Selection(self)
+        masks = DetectedMasks() if self._segmenter is None else FollowedMasks(self._segmenter)
         for clip, heads in zip(clips, *opacities, strict=True):
             opacity = np.zeros(clip.frames.shape[:3], np.float32)
             size = opacity.shape[1], opacity.shape[2]
@@ -121,6 +124,7 @@ class _Selection:
         self._pending = list(region.picks)
         self._picked: dict[int, tuple[Person, float]] = {}  # by number: the person as they were picked, and until when
         self._met: dict[int, Fraction] = {}  # see `Kept.neighbours`, with the latest time
+        self._last: dict[int, Person] = {}  # those who are tracked, or shown though the tracker has lost them
         self._in_doubt: dict[int, bool] = {}  # who was not certain when last seen, and whether they were shown
 
     def advance(self, people: Sequence[Person], time: Fraction, size: tuple[int, int]) -> Kept:
@@ -154,11 +158,15 @@ class _Selection:
 
     def report(self, people: Sequence[Person], kept: Kept, shown: Collection[int], time: Fraction) -> None:
         """Tell who should be visible, but has become uncertain. shown: the numbers of those who are visible."""
-        for person in people:
-            number, is_shown = person.number, person.number in shown
+        lost = {number: each for number, each in self._last.items() if number in shown or self._in_doubt.get(number)}
+        self._last = lost | {person.number: person for person in people}
+        for number, person in self._last.items():
+            is_shown = number in shown
             if any(each.number == number for each in kept.people):
                 self._in_doubt.pop(number, None)
-            elif self._wants(number) and (person.rivals or is_certain(person.joints)):
+            elif self._wants(number) and (
+                is_shown or number in self._in_doubt or person.rivals or is_certain(person.joints)
+            ):
                 if self._in_doubt.get(number) != is_shown:
                     self._report(person, time, is_shown=is_shown)
                 self._in_doubt[number] = is_shown

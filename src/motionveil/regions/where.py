@@ -143,7 +143,7 @@ class Where:
                     KeptPeople(heads, self.keep_people, picks=self.keep, on_doubt=on_doubt, segmenter=segmenter)
                 )
             if self.only_people:
-                kept.append(KeptPeople(heads, self.only_people, others=True, on_doubt=on_doubt, segmenter=segmenter))
+                kept.append(KeptPeople(heads, self.only_people, others=True, on_doubt=on_doubt))
         if kept:
             region = Difference(region, _any(kept))
         return region if self.strength == 1 else Strength(region, self.strength)
