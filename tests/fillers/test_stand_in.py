@@ -226,3 +226,9 @@ def test_two_who_hug_and_are_found_as_one_keep_both_figures() -> None:
         pictures.append(next(iter(StandIn(seed=1).stream([clip])))[1])
     np.testing.assert_array_equal(pictures[0], pictures[1])
     assert not np.array_equal(pictures[0], pictures[2])
+
+
+def test_people_who_stay_visible_get_no_figure() -> None:
+    (clip,) = walking(np.zeros((1, HEIGHT, WIDTH, 3), np.uint8), [(person(40), person(120, 2))])
+    (picture,) = drawn([replace(clip, shown=(frozenset({1}),))])
+    assert picture[:, :80].max() < 10 < picture[:, 80:].max()

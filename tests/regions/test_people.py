@@ -15,7 +15,7 @@ from motionveil._core.errors import OptionError
 from motionveil._core.types import STRANGER, Clip, Float32Array, Part, Person, Point
 from motionveil.detection.people import Segmentation
 from motionveil.people.body import occupied
-from motionveil.regions import Doubt, Everybody, HeadSaliency, KeptPeople, Pick, TemplateSaliency, Where
+from motionveil.regions import Difference, Doubt, Everybody, HeadSaliency, KeptPeople, Pick, TemplateSaliency, Where
 from motionveil.regions.region import Seen
 
 from ..conftest import BRIGHT, BrightnessExtractor
@@ -70,6 +70,12 @@ def test_one_person_is_shown_whole_and_nobody_else() -> None:
     assert found[20:105, 60].min() == 1
     assert found[~body].max() < 0.05
     assert found[:, 120:].max() == 0
+
+
+def test_fillers_are_told_who_is_shown() -> None:
+    region = Difference(Everybody(), keeping(Heads(), [1]))
+    clips = film((person(1, 60), person(2, 180)), in_doubt(1))
+    assert [each.shown for each in region.see(clips)] == [(frozenset({1}),), (frozenset(),)]
 
 
 def test_everybody_but_one_is_shown() -> None:
@@ -178,7 +184,7 @@ def test_a_segmenter_that_goes_on_without_the_tracker_is_reported() -> None:
 
 def test_a_segmenter_shows_nobody_in_other_colours() -> None:
     clips = film((person(1, 60),), (), still=True)
-    clips[1].frames[:] = 255
+    np.asarray(clips[1].frames)[:] = 255
     assert followed(clips, Script(LEFT, RIGHT)) == [[1, 0], [0, 0]]
 
 

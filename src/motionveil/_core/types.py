@@ -166,6 +166,7 @@ class Clip:
         people: For each frame, the people found by the person detector; None if it did not run.
         hints: For each frame, that detector's boxes regardless of score, (n, 5) float32: x0, y0, x1, y1 in pixels, and
             the score in [0, 1]. None if it did not run.
+        shown: For each frame, the numbers of the people who stay visible, and need no stand-in; None for nobody.
 
     Raises:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
@@ -179,6 +180,7 @@ class Clip:
     what: tuple[UInt8Array | None, ...] | None = None
     people: tuple[tuple[Person, ...], ...] | None = None
     hints: tuple[Float32Array, ...] | None = None
+    shown: tuple[frozenset[int], ...] | None = None
 
     def __post_init__(self) -> None:
         # The dtype is compared by name, so that tensors may replace arrays.

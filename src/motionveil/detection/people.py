@@ -100,7 +100,8 @@ class PersonDetector:
         height, width = frame.shape[:2]
         scale = min(side / min(height, width), 3 * side / max(height, width))
         image = ops.resize_image(frame, fitting_size(height * scale, width * scale, _MULTIPLE))
-        return ops.to_host(self._detector(*self._encoder(ops.to_host(image)[None]))[0])[0]
+        (output,) = self._detector(*self._encoder(ops.to_host(image)[None]))
+        return np.asarray(ops.to_host(output)[0])
 
 
 def size_of(boxes: Float32Array) -> Float32Array:

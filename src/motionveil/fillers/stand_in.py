@@ -73,8 +73,8 @@ class StandIn(Filler):
             scene = scene or _Scene(self, clip)
             unknown = (None,) * len(clip)
             flows, whats = clip.flow_to_previous or unknown, clip.what or unknown
-            people = clip.people or ((),) * len(clip)
-            frames = zip(clip.frames, clip.opacity, whats, people, flows, clip.pts, strict=True)
+            people, shown = clip.people or ((),) * len(clip), clip.shown or (frozenset[int](),) * len(clip)
+            frames = zip(clip.frames, clip.opacity, whats, people, shown, flows, clip.pts, strict=True)
             yield ops.stack([scene.draw(*frame) for frame in frames])
 
 
@@ -102,10 +102,11 @@ class _Scene:
         opacity: DeviceFloats,
         what: UInt8Array | None,
         people: Sequence[Person],
+        shown: frozenset[int],
         flow: DeviceFloats | None,
         pts: Fraction,
     ) -> DeviceImage:
-        """The next frame, (H, W, 3). opacity: (H, W). what, people, flow: see `Clip`. pts: in seconds."""
+        """The next frame, (H, W, 3). opacity: (H, W). what, people, shown, flow: see `Clip`. pts: in seconds."""
         new = self._renewals.at(pts)
         self._generator, cut = new or self._generator, flow is None or new is not None
         merged = self._merged(people, pts, cut=cut)
@@ -130,7 +131,7 @@ class _Scene:
             return frame
         picture = picture.copy()
         people = [*filter(has_figure, people), *merged]
-        figures = list(self._figures(people, hidden))
+        figures = list(self._figures([each for each in people if each.number not in shown], hidden))
         around = occupied(people, self._cells, cell=_COARSE * self._factor, margin=_FIGURE_MARGIN).astype(np.float32)
         rest = draw_others(things_in(opacity) if what is None else what, around, self._wardrobe[0], self._canvas)
         # Figures are as bright as the visible part of the frame.

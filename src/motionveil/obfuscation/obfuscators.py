@@ -104,14 +104,14 @@ class Selective:
                 ops.blend(image, fill, alpha)
                 for image, fill, alpha in zip(clip.frames, filling, clip.opacity, strict=True)
             ]
-            result = replace(clip, frames=ops.stack(frames), opacity=None, what=None, people=None, hints=None)
+            result = Clip(ops.stack(frames), clip.start, clip.pts, clip.flow_to_previous)
             yield Explained(clip, filling, result)
 
     def _with_opacity(self, analysed: Iterable[Clip]) -> Iterator[Clip]:
-        """Set `opacity` and `what` of clips."""
+        """Set `opacity`, `what` and `shown` of clips."""
         clips, for_region = fork(analysed)
         for clip, result in zip(clips, seen(self.region, for_region), strict=True):
-            yield replace(clip, opacity=result.opacity, what=result.what)
+            yield replace(clip, opacity=result.opacity, what=result.what, shown=result.shown)
 
 
 def gpu_of(method: Obfuscator) -> ops.Device:

@@ -26,7 +26,7 @@ _RIM = 4  # cells by which the detector's masks may exceed a person
 _BORDER, _GAP = 0.3, 0.03
 
 _SAME_HEAD = 0.5  # maximum distance of a detected head from that of a kept person for it to be theirs, in torsos
-_FRAGMENT, _AROUND_HEAD = 0.15, 0.3  # maximum area of a fragment of a head, and distance from it; relative to the head
+_FRAGMENT, _AROUND_HEAD = 0.4, 0.3  # maximum area of a fragment of a head, and distance from it; relative to the head
 
 _OCCLUDED = 1  # seconds for which a segmenter may miss somebody
 _LEARNING_RATE = np.float32(0.03)  # weight of a frame in their usual colours
@@ -47,11 +47,15 @@ class Kept(NamedTuple):
 
 
 class Shown(NamedTuple):
-    """The numbers of the people who are shown, their cells, and the cells that may show anybody else."""
+    """The cells of each person who is shown, by number; those of all; and those that may show anybody else.
 
-    numbers: Collection[int]
+    gap: the distance to keep from these, relative to the root of the area of a person.
+    """
+
+    masks: Mapping[int, ops.Mask]
     own: ops.Mask
     foreign: ops.Mask
+    gap: float
 
 
 class Scene:
@@ -76,6 +80,10 @@ class Scene:
                 [self.masks[self.owners[person.number]], (self.arms(person, 0) & is_free).astype(np.float32)]
             )
         return np.asarray(track & is_free[track].all(), np.float32)  # too small to be segmented, but alone
+
+    def covered(self, people: Sequence[Person]) -> ops.Mask:
+        """The silhouettes and visible limbs of people."""
+        return occupied(people, self.shape, cell=self.cell, margin=CLOTHES / 2, visible=True)
 
     def around_head(self, person: Person) -> ops.Mask:
         """The cells in which the head of a tracked person may be."""
@@ -110,7 +118,8 @@ class DetectedMasks:
 
     def shown(self, scene: Scene, kept: Kept) -> Shown:
         """Who is shown in this frame, and where."""
-        numbers, theirs = {each.number for each in kept.people}, np.sum(list(map(scene.probability, kept.people)), 0)
+        probabilities = {person.number: scene.probability(person) for person in kept.people}
+        masks, theirs = {n: each >= _OWN for n, each in probabilities.items()}, np.sum([*probabilities.values()], 0)
         own, foreign = theirs >= _OWN, scene.somebody - theirs >= _FOREIGN
         vanished = set(kept.neighbours) - scene.owners.keys()
         if vanished - self._neighbours:  # they may have been part of that mask all along
@@ -125,12 +134,12 @@ class DetectedMasks:
                 limbs = occupied([Person(0, person.joints)], scene.shape, cell=scene.cell, margin=CLOTHES)
                 known |= limbs if person.has_pose else scene.tracks[person.number]
             foreign |= ~(own & known)
-        for person in scene.frame.people:
-            if person.number not in numbers:
-                foreign |= (scene.tracks[person.number] & ~own) | scene.arms(person, CLOTHES / 2)
-        return Shown(
-            numbers, own, foreign | _other_heads(scene.heads & ~foreign, own, map(scene.around_head, kept.people))
-        )
+        others = [person for person in scene.frame.people if person.number not in masks]
+        foreign |= scene.covered(others) & ~own
+        for person in others:
+            foreign |= scene.arms(person, CLOTHES / 2)
+        heads = _other_heads(scene.heads & ~foreign, own, map(scene.around_head, kept.people))
+        return Shown(masks, own, foreign | heads, _GAP)
 
 
 @dataclass
@@ -166,10 +175,9 @@ class FollowedMasks:
         foreign = (scene.somebody >= _FOREIGN) & ~own
         if len(masks) == len(kept.people) and not kept.neighbours:  # then a thin rim is their own
             foreign &= ops.dilate_mask(foreign & ~ops.dilate_mask(own, _RIM), _RIM)
-        for number, track in scene.tracks.items():
-            foreign |= track & ~own & (number not in masks)
+        foreign |= scene.covered([person for person in scene.frame.people if person.number not in masks]) & ~own
         foreign |= scene.heads & ~ops.dilate_mask(own, _RIM / 2)
-        return Shown(masks, own, foreign | _other_heads(scene.heads & ~foreign, own, masks.values()))
+        return Shown(masks, own, foreign | _other_heads(scene.heads & ~foreign, own, masks.values()), 0.0)
 
     def _masks(self, scene: Scene, kept: Kept) -> dict[int, ops.Mask]:
         """The silhouettes that may be shown, by number."""
@@ -204,13 +212,14 @@ class FollowedMasks:
         return masks
 
 
-def with_border(shown: Shown) -> Float32Array:
-    """1 on the people who are shown and on the background around them, at a distance from anybody else, (h, w)."""
+def with_border(shown: Shown) -> tuple[ops.Mask, frozenset[int]]:
+    """The cells of people and of the background around them, at a distance from anybody else; and who is visible."""
     if not shown.own.any():
-        return np.zeros(shown.own.shape, np.float32)
+        return shown.own, frozenset()
     to_own, to_foreign = ops.depth(~shown.own), ops.depth(~shown.foreign)
-    length = float(shown.own.sum() / len(shown.numbers)) ** 0.5
-    return np.asarray((to_own <= _BORDER * length + 2) & (to_foreign > 1 + _GAP * length + 2 * to_own), np.float32)
+    length = float(shown.own.sum() / len(shown.masks)) ** 0.5
+    cells = (to_own <= _BORDER * length + 2) & (to_foreign > 1 + shown.gap * length + 2 * to_own)
+    return cells, frozenset(n for n, mask in shown.masks.items() if (cells & mask).sum() > _APART * mask.sum())
 
 
 def _prompt(mask: ops.Mask) -> Float32Array:

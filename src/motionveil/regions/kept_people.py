@@ -20,7 +20,7 @@ from ..people.body import TRUNK, box_of, is_certain, occupied, silhouette
 from .following import Doubt
 from .kept_masks import DetectedMasks, FollowedMasks, Kept, Scene, with_border
 from .people import CELL, CLOTHES
-from .region import Derived, Region
+from .region import Derived, Region, Seen
 
 _TOUCHING, _LATELY = 0.03, 4  # minimum IoU of the boxes of people who overlap; seconds for which one may hide the other
 _TOLERANCE, _LATE = Fraction(1, 10_000), Fraction(1, 2)  # seconds by which a frame may come before a pick, and after it
@@ -87,20 +87,25 @@ class KeptPeople(Derived):
 
     def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip."""
+        return (each.opacity for each in self.derive_seen(clips, opacities))
+
+    def derive_seen(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[Seen]:
+        """The same with `Clip.shown`."""
         selection = _Selection(self)
         masks = DetectedMasks() if self._segmenter is None else FollowedMasks(self._segmenter)
         for clip, heads in zip(clips, *opacities, strict=True):
-            opacity = np.zeros(clip.frames.shape[:3], np.float32)
+            opacity, shown = np.zeros(clip.frames.shape[:3], np.float32), [frozenset[int]()] * len(clip)
             size = opacity.shape[1], opacity.shape[2]
             flows, everybody = clip.flow_to_previous or (None,) * len(clip), clip.people or ((),) * len(clip)
             for index, (time, flow, people) in enumerate(zip(clip.pts, flows, everybody, strict=True)):
                 frame = Frame(clip.frames[index], time, flow, flow is None, people=people)
-                kept, shown = selection.advance(people, time, size), None
+                kept = selection.advance(people, time, size)
                 if masks.resume(frame, kept):
-                    shown = masks.shown(Scene(frame, self._detector(frame.image), heads[index]), kept)
-                    opacity[index] = ops.resize_map(with_border(shown), size)
-                selection.report(people, kept, shown.numbers if shown else (), time)
-            yield ops.to_device(opacity, ops.device_of(heads))
+                    scene = Scene(frame, self._detector(frame.image), heads[index])
+                    cells, shown[index] = with_border(masks.shown(scene, kept))
+                    opacity[index] = ops.resize_map(cells.astype(np.float32), size)
+                selection.report(people, kept, shown[index], time)
+            yield Seen(ops.to_device(opacity, ops.device_of(heads)), shown=tuple(shown))
         selection.finish()
 
     @cached_property

@@ -38,10 +38,11 @@ class Region(Protocol):
 
 
 class Seen(NamedTuple):
-    """The result of a region for a clip: the values for `Clip.opacity` and `Clip.what`."""
+    """The result of a region for a clip: the values for `Clip.opacity`, `Clip.what` and `Clip.shown`."""
 
     opacity: DeviceFloats
     what: tuple[UInt8Array | None, ...] | None = None
+    shown: tuple[frozenset[int], ...] | None = None
 
 
 def seen(region: Region, clips: Iterable[Clip]) -> Iterator[Seen]:
@@ -86,12 +87,16 @@ class Derived(ABC):
     def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
         """Yield the opacity (T, H, W) of each clip. opacities: one iterator per part."""
 
+    def derive_seen(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[Seen]:
+        """Like `derive`, for regions that know more than the opacity."""
+        return map(Seen, self.derive(clips, opacities))
+
     def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip; reads as far ahead as the parts do."""
         return (each.opacity for each in self.see(clips))
 
     def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
-        """Like `stream`, but also yields `Clip.what`, merged from all parts."""
+        """Like `stream`, but also yields `Clip.what` and `Clip.shown`, merged from all parts."""
         regions = everything_in(self)
         uses = Counter(id(part) for region in regions if isinstance(region, Derived) for part in region.parts)
         streams: dict[int, list[Iterator[DeviceFloats]]] = {}
@@ -102,18 +107,18 @@ class Derived(ABC):
                 inputs = [streams[id(part)].pop() for part in region.parts]
                 if region.begins_with_figure:  # the outermost one wins
                     inputs[0], figure = fork(inputs[0])
-                opacities = region.derive(own, inputs)
+                first, second = fork(region.derive_seen(own, inputs))
             else:
                 first, second = fork(seen(region, own))
-                opacities = map(attrgetter("opacity"), first)
-                labels.append(map(attrgetter("what"), second))
-            streams[id(region)] = list(fork(opacities, uses[id(region)] or 1))
-        for (opacity, *whats), inside in zip(zip(streams[id(self)][0], *labels, strict=True), figure, strict=False):
-            maps = zip(*(what or repeat(None, len(opacity)) for what in whats), strict=True)
+            labels.append(map(attrgetter("what", "shown"), second))
+            streams[id(region)] = list(fork(map(attrgetter("opacity"), first), uses[id(region)] or 1))
+        for (opacity, *known), inside in zip(zip(streams[id(self)][0], *labels, strict=True), figure, strict=False):
+            maps = zip(*(what or repeat(None, len(opacity)) for what, _ in known), strict=True)
+            shown = tuple(frozenset().union(*each) for each in zip(*(each for _, each in known if each), strict=True))
             what = tuple(reduce(_merged, each) for each in maps)
             if inside is not None:
                 what = tuple(_limited(*each) for each in zip(inside, what, strict=True))
-            yield Seen(opacity, what if any(each is not None for each in what) else None)
+            yield Seen(opacity, what if any(each is not None for each in what) else None, shown or None)
 
 
 def _merged(first: UInt8Array | None, other: UInt8Array | None) -> UInt8Array | None:
