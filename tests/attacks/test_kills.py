@@ -215,3 +215,25 @@ def test_an_ignored_hangup_stays_ignored(film: Path, tmp_path: Path) -> None:
     _, err = process.communicate(timeout=240)
     assert process.returncode == 0, err
     assert len(read(tmp_path / "o.mp4")[0]) == 25
+
+
+def test_an_interrupt_in_a_finaliser_is_not_lost() -> None:
+    code = """
+import signal, time
+from motionveil.cli.signals import handle_signals, raise_interrupts
+
+class Thing:
+    def __del__(self):
+        signal.raise_signal(signal.SIGTERM)
+
+with handle_signals():
+    raise_interrupts()
+    try:
+        Thing()
+        for _ in range(500):
+            time.sleep(0.01)
+    except KeyboardInterrupt:
+        print("interrupted")
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert (done.stdout, done.stderr) == ("interrupted\n", "")

@@ -88,6 +88,7 @@ def test_classes_that_the_dataset_lists_but_does_not_show_are_unknown(folder: Pa
 @pytest.fixture(scope="module")
 def words(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """An OWLv2 with random weights, which knows letters."""
+    transformers.set_seed(0)  # some random weights saturate all scores
     path = tmp_path_factory.mktemp("words")
     letters = [f"{letter}{end}" for letter in "abcdefghijklmnopqrstuvwxyz" for end in ("", "</w>")]
     vocabulary = {word: number for number, word in enumerate(["!", "<|startoftext|>", "<|endoftext|>", *letters])}

@@ -4,6 +4,7 @@ import os
 import signal
 import sys
 import threading
+from _thread import interrupt_main
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from types import FrameType
@@ -26,6 +27,16 @@ def _exit_at_once(number: int, frame: FrameType | None) -> None:
     os._exit(report_interrupt())
 
 
+def _interrupt_again(error: "sys.UnraisableHookArgs") -> None:
+    """Repeat an interrupt that was raised in a finaliser, where Python ignores exceptions."""
+    numbers = [number for number in signal.valid_signals() if signal.getsignal(number) is interrupts]
+    if error.exc_type is KeyboardInterrupt and numbers:
+        interrupts.reset()
+        threading.Timer(0.05, interrupt_main, numbers[:1]).start()
+    else:
+        sys.__unraisablehook__(error)
+
+
 @contextmanager
 def handle_signals() -> Iterator[None]:
     """Handle signals within the block. Signals that are ignored (nohup) stay ignored."""
@@ -33,7 +44,11 @@ def handle_signals() -> Iterator[None]:
         for number, handler in handlers.items():
             if handler not in (signal.SIG_IGN, None):
                 signal.signal(number, _exit_at_once)
-        yield
+        hook, sys.unraisablehook = sys.unraisablehook, _interrupt_again
+        try:
+            yield
+        finally:
+            sys.unraisablehook = hook
 
 
 def raise_interrupts() -> None:

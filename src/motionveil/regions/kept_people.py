@@ -77,7 +77,7 @@ class KeptPeople(Derived):
         for pick in picks:
             check_times(pick)
         if others and segmenter is not None:
-            raise OptionError("a segmenter follows selected people only; omit `segmenter` or `others`")
+            raise OptionError("a segmenter follows selected people only; omit `segmenter`")
         self.parts, self._custom, self._segmenter = (heads,), detector, segmenter
         self.numbers, self.others, self.picks, self.on_doubt = frozenset(numbers), others, tuple(picks), on_doubt
 
