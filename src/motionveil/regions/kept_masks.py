@@ -122,8 +122,9 @@ class DetectedMasks:
         masks, theirs = {n: each >= _OWN for n, each in probabilities.items()}, np.sum([*probabilities.values()], 0)
         own, foreign = theirs >= _OWN, scene.somebody - theirs >= _FOREIGN
         vanished = set(kept.neighbours) - scene.owners.keys()
-        if vanished - self._neighbours:  # they may have been part of that mask all along
-            self._carried = None
+        new = [person for person in scene.frame.people if person.number in vanished - self._neighbours]
+        if new and self._carried is not None:  # they may have been part of that mask all along
+            self._carried[ops.dilate_mask(scene.covered(new), 2 * _RIM)] = 0
         self._neighbours = set(kept.neighbours)
         if not vanished:
             self._carried = ops.as_float32(own)
