@@ -68,10 +68,10 @@ if TYPE_CHECKING:
     from .pipeline.runner import Progress, Window, first_frames
     from .regions import (
         REGIONS,
+        Corrected,
         Coverage,
         Difference,
         Everybody,
-        FalseDetection,
         FigureOnGround,
         Intersection,
         Inverse,
@@ -111,7 +111,7 @@ _LAZY = {
     "obfuscation.presets": ("PRESETS", "Preset"),
     "obfuscation.remembering": ("RememberingNetworks",),
     "regions": (
-        "REGIONS", "Coverage", "Difference", "Everybody", "FigureOnGround", "FalseDetection", "Intersection", "Inverse",
+        "REGIONS", "Corrected", "Coverage", "Difference", "Everybody", "FigureOnGround", "Intersection", "Inverse",
         "KeptPeople", "MaskVideo", "Pick", "Polygon", "Rectangle", "Region", "Strength", "TemplateSaliency", "Union",
         "Where", "WholeFrame",
     ),
@@ -134,8 +134,8 @@ _HOME = {name: module for module, names in _LAZY.items() for name in names}
 
 __all__ = [
     "FEATURE_EXTRACTORS", "FILLERS", "FLOW_ESTIMATORS", "PRESETS", "REGIONS", "STATISTICS", "WEIGHTS", "Appearance",
-    "Attackers", "Audit", "Clip", "Coverage", "DISFlow", "DependencyError", "DescriptorGrid", "DeviceFloats",
-    "DeviceFrames", "DeviceImage", "Difference", "Encoding", "Everybody", "Explained", "Export", "FalseDetection",
+    "Attackers", "Audit", "Clip", "Corrected", "Coverage", "DISFlow", "DependencyError", "DescriptorGrid",
+    "DeviceFloats", "DeviceFrames", "DeviceImage", "Difference", "Encoding", "Everybody", "Explained", "Export",
     "FeatureExtractor", "FigureAndGround", "FigureOnGround", "Filler", "FlowEstimator", "Found", "GaussianBlur",
     "IidNoise", "Inpainting", "InputError", "Intersection", "Inverse", "KeptPeople", "KnownPeople", "MaskVideo",
     "MeanFill", "MotionNoise", "MotionveilError", "Networks", "NoiseField", "NoiseStatistics", "Obfuscator",

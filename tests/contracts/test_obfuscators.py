@@ -23,8 +23,8 @@ from motionveil.obfuscation.presets import PRESETS
 from motionveil.ops import box_of
 from motionveil.regions import REGIONS as TABLE
 from motionveil.regions import (
+    Corrected,
     Difference,
-    FalseDetection,
     FigureOnGround,
     Intersection,
     Inverse,
@@ -54,7 +54,7 @@ def bright(preset: str = "secure") -> TemplateSaliency:
 
 def followed() -> Region:
     """The disc, from the third frame on."""
-    return FalseDetection(bright(), Pick(45, 48, 0.08))
+    return Difference(bright(), Corrected(bright(), Pick(45, 48, 0.08)))
 
 
 class BrightBox:

@@ -27,9 +27,9 @@ from motionveil.obfuscation.obfuscators import Explained, Selective, gpu_of, on_
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.pipeline import obfuscation as pipeline
 from motionveil.regions import (
+    Corrected,
     Coverage,
     Difference,
-    FalseDetection,
     FigureOnGround,
     Intersection,
     Inverse,
@@ -112,8 +112,13 @@ REGIONS: dict[str, Region] = {
 }
 EVERYONE = TemplateSaliency(Brightness(), [BRIGHT], coverage=EVERYTHING, checker=Swirl())
 REGIONS["combined"] = Difference(
-    Strength(Union(EVERYONE, Intersection(Inverse(EVERYONE), Rectangle(9, 9, "50%", 30, 0.1))), 0.9),
-    Union(Polygon(((5, 5), (60, 9), (20, 60))), FalseDetection(EVERYONE, Pick(44, 48, 0.04))),
+    Strength(
+        Union(
+            Corrected(EVERYONE, Pick(44, 48, 0.04)), Intersection(Inverse(EVERYONE), Rectangle(9, 9, "50%", 30, 0.1))
+        ),
+        0.9,
+    ),
+    Polygon(((5, 5), (60, 9), (20, 60))),
 )
 
 

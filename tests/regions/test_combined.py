@@ -9,16 +9,13 @@ import pytest
 
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, DeviceFloats, Float32Array, Part
-from motionveil.flow import with_motion
 from motionveil.regions import (
-    Coverage,
     Difference,
     Intersection,
     Inverse,
     Rectangle,
     Region,
     Strength,
-    TemplateSaliency,
     Union,
     WholeFrame,
     everything_in,
@@ -26,17 +23,16 @@ from motionveil.regions import (
 )
 from motionveil.regions.region import Seen
 
-from ..conftest import BRIGHT, BrightnessExtractor, ConstantFlow, clips_of
+from ..conftest import clips_of
 
 
 class Fixed:
     """Gives the same maps, and reads so many clips ahead."""
 
     def __init__(self, maps: Float32Array, ahead: int = 0) -> None:
-        self.maps, self.ahead, self.streams = maps, ahead, 0
+        self.maps, self.ahead = maps, ahead
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
-        self.streams += 1
         waiting: list[Clip] = []
         for clip in clips:
             waiting.append(clip)
@@ -88,28 +84,10 @@ def test_0_and_1_stay_exact(maps: tuple[Float32Array, Float32Array, Float32Array
     assert (joined(Strength(two, 1.0))[:, :2] == 1).all()
 
 
-def test_a_region_that_occurs_several_times_is_streamed_once(
-    maps: tuple[Float32Array, Float32Array, Float32Array],
-) -> None:
-    one, two = Fixed(maps[0], ahead=2), Fixed(maps[1])
-    inverse = Inverse(one)
-    region = Union(Difference(one, two), Intersection(inverse, inverse), Strength(one, 0.3))
-    joined(region)
-    assert (one.streams, two.streams) == (1, 1)
-    assert len(everything_in(region)) == 7
-
-
-def test_the_network_runs_once_for_a_template_region_used_twice() -> None:
-    extractor = BrightnessExtractor()
-    region = TemplateSaliency(extractor, [BRIGHT], coverage=Coverage(keyframe_every=2))
-    clips = clips_of(np.full((9, 32, 32, 3), 200, np.uint8), [2, 7])
-    alone = list(region.stream(with_motion(clips, ConstantFlow(0, 0))))
-    calls = extractor.calls
-    both = list(
-        Union(region, Intersection(region, Rectangle(0, 0, 9, 9))).stream(with_motion(clips, ConstantFlow(0, 0)))
-    )
-    assert extractor.calls == 2 * calls
-    assert all(np.array_equal(a, b) for a, b in zip(alone, both, strict=True))
+def test_parts_are_listed_parents_first() -> None:
+    area, whole = Rectangle(0, 0, 9, 9), WholeFrame()
+    region = Union(inverse := Inverse(area), whole)
+    assert everything_in(region) == [region, inverse, area, whole]
 
 
 def test_what_makes_no_sense_is_refused() -> None:

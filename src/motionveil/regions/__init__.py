@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from .false_detection import FalseDetection
+from .corrected import Corrected
 from .following import Doubt, doubt_messages
 from .kept_people import KeptPeople, Pick, may_be_visible
 from .mask_video import MaskVideo
@@ -39,6 +39,6 @@ REGIONS: dict[str, Callable[..., Region]] = {
     "inverse": Inverse,
     "strength": Strength,
     "figure_on_ground": FigureOnGround,
-    "false_detection": FalseDetection,
+    "corrected": Corrected,
 }
 """Regions by name. To add one, write a module and add a line here."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from fractions import Fraction
 from functools import cached_property
 from math import inf
@@ -13,14 +13,14 @@ import numpy as np
 from .. import ops
 from .._core.concurrency import share_of_cores
 from .._core.errors import OptionError
-from .._core.types import STRANGER, Clip, DeviceFloats, DeviceImage, Person
+from .._core.types import STRANGER, Clip, DeviceImage, Person
 from ..detection.frames import Frame
 from ..detection.people import PersonDetector, Segmentation, Segmenter, overlap
 from ..people.body import TRUNK, box_of, is_certain, occupied, silhouette
 from .following import Doubt
 from .kept_masks import DetectedMasks, FollowedMasks, Kept, Scene, with_border
 from .people import CELL, CLOTHES
-from .region import Derived, Region, Seen
+from .region import Derived, Region, Seen, beside
 
 _TOUCHING, _LATELY = 0.03, 4  # minimum IoU of the boxes of people who overlap; seconds for which one may hide the other
 _TOLERANCE, _LATE = Fraction(1, 10_000), Fraction(1, 2)  # seconds by which a frame may come before a pick, and after it
@@ -85,15 +85,10 @@ class KeptPeople(Derived):
         chosen = [*sorted(self.numbers), *(f"{pick.x:g},{pick.y:g}@{pick.time:g}" for pick in self.picks)]
         return f"KeptPeople({chosen}{', others=True' if self.others else ''})"
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
-        """Opacity (T, H, W) of each clip."""
-        return (each.opacity for each in self.derive_seen(clips, opacities))
-
-    def derive_seen(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[Seen]:
-        """The same with `Clip.shown`."""
+    def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
         selection = _Selection(self)
         masks = DetectedMasks() if self._segmenter is None else FollowedMasks(self._segmenter)
-        for clip, heads in zip(clips, *opacities, strict=True):
+        for clip, (heads, *_) in beside(self.parts[0], clips):
             opacity, shown = np.zeros(clip.frames.shape[:3], np.float32), [frozenset[int]()] * len(clip)
             size = opacity.shape[1], opacity.shape[2]
             flows, everybody = clip.flow_to_previous or (None,) * len(clip), clip.people or ((),) * len(clip)

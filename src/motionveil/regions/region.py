@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from functools import reduce
 from itertools import repeat
-from operator import attrgetter
-from typing import ClassVar, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 import numpy as np
 
@@ -71,81 +69,32 @@ class Things:
 
 
 class Derived(ABC):
-    """A region computed from the opacity of other regions, its `parts`.
-
-    A region that occurs several times (the same object) is streamed once, so that its network runs once.
-    """
+    """A region computed from other regions, its `parts`."""
 
     parts: tuple[Region, ...]
-    begins_with_figure: ClassVar[bool] = False
-    """Whether `Clip.what` is limited to the first part: the rest of the region is background."""
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({', '.join(map(repr, self.parts))})"
-
-    @abstractmethod
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
-        """Yield the opacity (T, H, W) of each clip. opacities: one iterator per part."""
-
-    def derive_seen(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[Seen]:
-        """Like `derive`, for regions that know more than the opacity."""
-        return map(Seen, self.derive(clips, opacities))
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
         """Opacity (T, H, W) of each clip; reads as far ahead as the parts do."""
         return (each.opacity for each in self.see(clips))
 
+    @abstractmethod
     def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
-        """Like `stream`, but also yields `Clip.what` and `Clip.shown`, merged from all parts."""
-        regions = everything_in(self)
-        uses = Counter(id(part) for region in regions if isinstance(region, Derived) for part in region.parts)
-        streams: dict[int, list[Iterator[DeviceFloats]]] = {}
-        labels = []
-        figure: Iterator[DeviceFloats | None] = repeat(None)
-        for region, own in zip(reversed(regions), fork(clips, len(regions)), strict=True):
-            if isinstance(region, Derived):
-                inputs = [streams[id(part)].pop() for part in region.parts]
-                if region.begins_with_figure:  # the outermost one wins
-                    inputs[0], figure = fork(inputs[0])
-                first, second = fork(region.derive_seen(own, inputs))
-            else:
-                first, second = fork(seen(region, own))
-            labels.append(map(attrgetter("what", "shown"), second))
-            streams[id(region)] = list(fork(map(attrgetter("opacity"), first), uses[id(region)] or 1))
-        for (opacity, *known), inside in zip(zip(streams[id(self)][0], *labels, strict=True), figure, strict=False):
-            maps = zip(*(what or repeat(None, len(opacity)) for what, _ in known), strict=True)
-            shown = tuple(frozenset().union(*each) for each in zip(*(each for _, each in known if each), strict=True))
-            what = tuple(reduce(_merged, each) for each in maps)
-            if inside is not None:
-                what = tuple(_limited(*each) for each in zip(inside, what, strict=True))
-            yield Seen(opacity, what if any(each is not None for each in what) else None, shown or None)
+        """Like `stream`, but also yields `Clip.what` and `Clip.shown`."""
 
 
-def _merged(first: UInt8Array | None, other: UInt8Array | None) -> UInt8Array | None:
-    """Merge two `Clip.what` entries. The first takes priority and sets the grid."""
-    if first is None or other is None:
-        return other if first is None else first
-    return np.where(first, first, ops.resize_labels(other, (first.shape[0], first.shape[1])))
-
-
-def _limited(figure: DeviceFloats, what: UInt8Array | None) -> UInt8Array:
-    """Limit an entry of `Clip.what` to a figure (opacity (H, W)). Unknown cells inside it become `Part.OTHER`."""
-    labels = 0 if what is None else ops.resize_labels(what, (figure.shape[0], figure.shape[1]))
-    return np.where(ops.to_host(figure) >= 0.5, np.where(labels, labels, Part.OTHER), 0).astype(np.uint8)
+def beside(region: Region, clips: Iterable[Clip]) -> Iterator[tuple[Clip, Seen]]:
+    """Yield each clip with the result of a region for it."""
+    own, given = fork(clips)
+    return zip(own, seen(region, given), strict=True)
 
 
 def everything_in(region: Region) -> list[Region]:
-    """A region and all its descendants, without duplicates, parents first."""
-    found: dict[int, Region] = {}
-
-    def visit(one: Region) -> None:
-        if id(one) not in found:
-            for part in reversed(one.parts if isinstance(one, Derived) else ()):
-                visit(part)
-            found[id(one)] = one
-
-    visit(region)
-    return list(found.values())[::-1]
+    """A region and all its descendants, parents first."""
+    parts = region.parts if isinstance(region, Derived) else ()
+    return [region, *(each for part in parts for each in everything_in(part))]
 
 
 class _Pointwise(Derived):
@@ -156,13 +105,26 @@ class _Pointwise(Derived):
             raise OptionError(f"{type(self).__name__} needs at least one region")
         self.parts = parts
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
-        for _, *maps in zip(clips, *opacities, strict=True):
-            yield self._combined(*maps)
+    def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
+        for parts in zip(*map(seen, self.parts, fork(clips, len(self.parts))), strict=True):
+            whats = zip(*(each.what for each in parts if each.what), strict=True)
+            shown = zip(*(each.shown for each in parts if each.shown), strict=True)
+            yield Seen(
+                self._combined(*(each.opacity for each in parts)),
+                tuple(reduce(_merged, each[::-1]) for each in whats) or None,
+                tuple(frozenset().union(*each) for each in shown) or None,
+            )
 
     @abstractmethod
     def _combined(self, *maps: DeviceFloats) -> DeviceFloats:
         """Combine the maps of the parts, all (T, H, W) in [0, 1]."""
+
+
+def _merged(first: UInt8Array | None, other: UInt8Array | None) -> UInt8Array | None:
+    """Merge two `Clip.what` entries. The first takes priority and sets the grid."""
+    if first is None or other is None:
+        return other if first is None else first
+    return np.where(first, first, ops.resize_labels(other, (first.shape[0], first.shape[1])))
 
 
 class Union(_Pointwise):
@@ -258,11 +220,14 @@ class FigureOnGround(Derived):
         ```
     """
 
-    begins_with_figure = True
-
     def __init__(self, figure: Region) -> None:
         self.parts = (figure,)
 
-    def derive(self, clips: Iterator[Clip], opacities: Sequence[Iterator[DeviceFloats]]) -> Iterator[DeviceFloats]:
-        """Yield opacity 1 for each clip."""
-        return (0 * opacity + 1 for _, opacity in zip(clips, *opacities, strict=True))
+    def see(self, clips: Iterable[Clip]) -> Iterator[Seen]:
+        """Opacity 1, with `Clip.what` limited to the figure. Unknown cells inside it become `Part.OTHER`."""
+        for figure in seen(self.parts[0], clips):
+            whats = []
+            for opacity, what in zip(figure.opacity, figure.what or repeat(None), strict=False):
+                labels = 0 if what is None else ops.resize_labels(what, (opacity.shape[0], opacity.shape[1]))
+                whats.append(((ops.to_host(opacity) >= 0.5) * np.where(labels, labels, Part.OTHER)).astype(np.uint8))
+            yield Seen(0 * figure.opacity + 1, tuple(whats), figure.shown)

@@ -9,7 +9,7 @@ from typing import Any
 
 from .._core.errors import OptionError
 from ..detection.people import Segmenter
-from .false_detection import FalseDetection
+from .corrected import Corrected
 from .following import Doubt
 from .kept_people import KeptPeople, Pick
 from .mask_video import MaskVideo
@@ -34,7 +34,7 @@ class Where:
         keep: People who stay visible, see `KeptPeople`.
         keep_people: People who stay visible, by number; see `Person`.
         only_people: Hide only the people with these numbers, and those whose number is in doubt.
-        leave_out: False detections of the templates in `hide`, which stay visible, see `FalseDetection`.
+        leave_out: False detections of the templates in `hide`, which stay visible, see `Corrected`.
         strength: See `Strength`.
 
     Raises:
@@ -123,7 +123,7 @@ class Where:
 
         if found is not None and self.leave_out:
             # Subtracted from the detections only, so that areas still hide the object.
-            found = Difference(found, _any([FalseDetection(found, pick) for pick in self.leave_out]))
+            found = Corrected(found, *self.leave_out)
         others: list[Region] = [*self.areas, *masked(self.masks)]
         # They only need labels if people are hidden as well.
         hidden = others if found is None else [found, *map(Things, others)]

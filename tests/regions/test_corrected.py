@@ -11,7 +11,7 @@ import pytest
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Person
 from motionveil.flow import DISFlow, with_motion
-from motionveil.regions import FalseDetection, Pick, Rectangle, Where
+from motionveil.regions import Corrected, Difference, Pick, Rectangle, Where
 
 from ..conftest import clips_of, textured
 from ..people.bodies import standing
@@ -54,7 +54,7 @@ def clips(*people: Sequence[Person], cut: int | None = None) -> list[Clip]:
 
 
 def shown(pick: Pick, film: list[Clip]) -> Float32Array:
-    return np.concatenate(list(FalseDetection(Found(), pick).stream(film)))
+    return np.concatenate(list(Difference(Found(), Corrected(Found(), pick)).stream(film)))
 
 
 def test_it_stays_visible_wherever_it_moves() -> None:
@@ -62,6 +62,13 @@ def test_it_stays_visible_wherever_it_moves() -> None:
     for mask, box in zip(found, LEFT, strict=True):
         assert mask[_painted(box) > 0].mean() > 0.97
         assert mask[:, 125:].max() == 0
+
+
+def test_several_objects_stay_visible_each_for_its_own_time() -> None:
+    region = Corrected(Found(), Pick(30, 50, 0, 1.0), Pick(145, 50, 0.5))
+    found = np.concatenate(list(region.stream(clips())))
+    assert [each[50, LEFT[t][0] + 15] for t, each in enumerate(found)] == [0] * 10 + [1] * 10
+    assert found[:, 50, 145].tolist() == [1] * 5 + [0] * 15
 
 
 def test_it_begins_and_ends_when_it_should() -> None:
