@@ -33,7 +33,7 @@ COLUMNS = ["frames", "kept person visible", "somebody else uncovered", "of them,
 _GREEN, _RED, _YELLOW = np.array([[0, 200, 0], [255, 0, 0], [255, 255, 0]], np.uint8)
 _RIM = 0.008  # of silhouettes, which is not judged; relative to the short side of the frame
 _SPECK = 0.0005  # silhouettes below this share of the frame are not judged
-_KEPT, _SEEN = 0.5, 0.1
+_KEPT, SEEN = 0.5, 0.1
 _TILES = 24
 
 
@@ -46,14 +46,17 @@ class Look(NamedTuple):
     picture: UInt8Array
 
 
+def judged_masks(who: UInt8Array) -> dict[int, ops.Mask]:
+    """The silhouettes of a frame by number, see `Judge`, without their rims and without tiny ones."""
+    masks = {each: ~ops.dilate_mask(who != each, max(1, _RIM * min(who.shape))) for each in range(1, who.max() + 1)}
+    return {each: mask for each, mask in masks.items() if mask.mean() >= _SPECK}
+
+
 def look(frame: UInt8Array, opacity: Float32Array, usual: Float32Array, who: UInt8Array, number: int) -> Look:
     """Judge a frame. usual: its opacity if nobody is kept. number: that of the kept person in `who`, see `Judge`."""
     picture = ops.blend(frame, np.broadcast_to(_GREEN, frame.shape), (0.7 * opacity).astype(np.float32)).copy()
     is_visible, is_missed, kept, uncovered, missed = opacity < 0.5, usual < 0.5, None, 0.0, 0.0
-    for each in range(1, who.max() + 1):
-        mask = ~ops.dilate_mask(who != each, max(1, _RIM * min(who.shape)))
-        if mask.mean() < _SPECK:
-            continue
+    for each, mask in judged_masks(who).items():
         if each == number:
             kept = float(is_visible[mask].mean())
             continue
@@ -90,8 +93,8 @@ def row_of(looks: Sequence[Look]) -> list[str]:
     """See `COLUMNS`."""
     kept = [each.kept >= _KEPT for each in looks if each.kept is not None]
     return [
-        str(len(looks)), f"{np.mean(kept):.0%}" if kept else "–", str(sum(each.uncovered >= _SEEN for each in looks)),
-        f"{max(each.uncovered for each in looks):.0%}", str(sum(each.missed >= _SEEN for each in looks)),
+        str(len(looks)), f"{np.mean(kept):.0%}" if kept else "–", str(sum(each.uncovered >= SEEN for each in looks)),
+        f"{max(each.uncovered for each in looks):.0%}", str(sum(each.missed >= SEEN for each in looks)),
     ]  # fmt: skip
 
 

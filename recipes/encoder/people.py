@@ -2,7 +2,8 @@
 
 For every cell it predicts whether somebody is there, whether that is their centre (Zhou et al., *Objects as Points*,
 2019), how far the sides of their box are (Tian et al., FCOS, ICCV 2019), and an embedding that all their cells share
-(Newell et al., NeurIPS 2017). Box and embedding say whose a cell is. `train` trains it together with the encoder.
+(Newell et al., NeurIPS 2017). Box and embedding say whose a cell is. `train` trains it together with the encoder,
+and `train_people` alone.
 """
 
 from __future__ import annotations
@@ -26,6 +27,20 @@ WIDTHS = {"near": 40, "middle": 112, "far": 320, "fused": 64}
 EMBEDDING = 8
 
 
+class Block(nn.Module):
+    """A residual block of a 3x3 and a 1x1 convolution, which begins as the identity."""
+
+    def __init__(self, width: int, inner: int, dilation: int) -> None:
+        super().__init__()
+        self.spatial = nn.Conv2d(width, inner, 3, padding=dilation, dilation=dilation)
+        self.project = nn.Conv2d(inner, width, 1)
+        for values in self.project.parameters():
+            nn.init.zeros_(values)
+
+    def forward(self, x: Tensor) -> Tensor:
+        return torch.add(x, self.project(functional.relu(self.spatial(x))))
+
+
 class PeopleHead(nn.Module):
     """Heat, four distances, somebody and embedding, (N, 14, h, w) at stride 8, from the features of `WIDTHS`."""
 
@@ -35,6 +50,8 @@ class PeopleHead(nn.Module):
         self.middle = nn.Conv2d(WIDTHS["middle"], deep, 1)
         self.far = nn.Conv2d(WIDTHS["far"], deep, 1)
         self.context = nn.ModuleList([nn.Conv2d(deep, deep, 3, padding=d, dilation=d) for d in (1, 2, 3)])
+        self.far_blocks = nn.Sequential(*(Block(deep, 2 * deep, dilation) for dilation in (1, 2)))
+        self.middle_blocks = nn.Sequential(*(Block(deep, deep, dilation) for dilation in (1, 2)))
         self.joined = nn.Conv2d(deep, width, 3, padding=1)
         self.out = nn.ModuleList([nn.Conv2d(width, width, 3, padding=1) for _ in range(2)])
         self.heat = nn.Conv2d(width, 1, 1)
@@ -46,16 +63,18 @@ class PeopleHead(nn.Module):
 
     def load_embedded(self, path: Path) -> None:
         """Take the weights of a network that `graph_of` has written."""
-        layers = [self.far, *self.context, self.middle, self.joined, self.near, *self.out, self.heat, self.sides]
-        for (weight, bias), layer in zip(written_weights(path), [*layers, self.owner], strict=True):
+        order = self.far, self.context, self.far_blocks, self.middle, self.middle_blocks, self.joined, self.near
+        parts = nn.ModuleList([*order, self.out, self.heat, self.sides, self.owner])
+        layers = [layer for layer in parts.modules() if isinstance(layer, nn.Conv2d)]
+        for (weight, bias), layer in zip(written_weights(path), layers, strict=True):
             layer.load_state_dict({"weight": weight, "bias": bias})
 
     def forward(self, near: Tensor, middle: Tensor, far: Tensor, fused: Tensor) -> Tensor:
         x = functional.relu(self.far(far))
         for layer in self.context:
             x = x + functional.relu(layer(x))
-        x = functional.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
-        x = functional.relu(self.joined(functional.relu(x + self.middle(middle))))
+        x = functional.interpolate(self.far_blocks(x), scale_factor=2.0, mode="bilinear", align_corners=False)
+        x = functional.relu(self.joined(self.middle_blocks(functional.relu(x + self.middle(middle)))))
         x = functional.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
         x = functional.relu(x + self.near(torch.cat([near, fused], 1)))
         for layer in self.out:
@@ -131,11 +150,16 @@ def graph_of(head: PeopleHead) -> onnx.ModelProto:
     def added(x: str, layer: nn.Module) -> str:
         return g.node("Add", [x, g.node("Relu", [g.convolution(x, layer)])])
 
+    def through(x: str, blocks: nn.Sequential) -> str:
+        for block in blocks:
+            x = g.node("Add", [x, g.convolution(g.node("Relu", [g.convolution(x, block.spatial)]), block.project)])
+        return x
+
     x = g.node("Relu", [g.convolution("far", head.far)])
     for layer in head.context:
         x = added(x, layer)
-    x = g.node("Relu", [g.node("Add", [doubled(x), g.convolution("middle", head.middle)])])
-    x = doubled(g.node("Relu", [g.convolution(x, head.joined)]))
+    x = g.node("Relu", [g.node("Add", [doubled(through(x, head.far_blocks)), g.convolution("middle", head.middle)])])
+    x = doubled(g.node("Relu", [g.convolution(through(x, head.middle_blocks), head.joined)]))
     near = g.convolution(g.node("Concat", ["near", "fused"], axis=1), head.near)
     x = g.node("Relu", [g.node("Add", [x, near])])
     for layer in head.out:
