@@ -46,7 +46,8 @@ _CLOSE = 0.7  # minimum `size_of` people for whom half of the usual input suffic
 _SMALL = 0.3  # maximum height of small people, relative to the frame
 _SAME_BOX = 0.3  # minimum intersection over union of the boxes of one person from two detectors, or resolutions
 _HINT, _CONTINUE = 0.02, 0.2  # minimum scores: of hints, and to continue a track
-_START, _START_WITHOUT_POSE = 0.3, 0.45  # and to start one
+_START, _START_WITHOUT_POSE = 0.35, 0.45  # and to start one
+_START_COARSE = 0.6  # the same at half of the usual input, where flags and furniture score higher
 
 # Matching, see `_continuity` and `colour_distance`.
 _MIN_CONTINUITY, _MIN_MATCH = 0.05, 0.4
@@ -324,7 +325,8 @@ class PeopleTracker:
         seen: dict[Track, Detection],
     ) -> Track | None:
         """Start a track, unless the detection is too weak. seen: the tracks that are detected in this frame."""
-        if detection.box[4] < (_START if detection.source == "usual" else _START_WITHOUT_POSE):
+        least = _START if self._side == SIDE else _START_COARSE
+        if detection.box[4] < (least if detection.source == "usual" else _START_WITHOUT_POSE):
             return None
         joints = poses.search(detection, everybody)
         if joints is None and (detection.box[4] < _START_WITHOUT_POSE or poses.explain(detection)):
