@@ -17,10 +17,13 @@ from ..people.body import body_model, head_of, occupied, silhouette, torso_of
 from ..people.identity import DIFFERENT, colour_distance, colours_of
 from .people import CLOTHES
 
-_OWN, _FOREIGN = 0.5, 0.3  # probabilities from which a cell shows a kept person, and somebody else
+_OWN, _FOREIGN = 0.5, 0.15  # probabilities from which a cell shows a kept person, and somebody else
 _CARRIED = 0.9  # minimum probability of a cell that optical flow has carried from an earlier mask
 _SAME_MASK = 0.3  # minimum intersection over union of a track and its mask
 _APART, _MOSTLY = 0.2, 0.6  # fractions of a mask inside another: at most if it is beside it, at least if part of it
+_TRUNK_MARGIN = 0.1  # around the trunk and head of a pose, in torsos; limbs get none, as they may be somebody else's
+_CLEAR, _THEIRS = 0.7, 0.6  # probabilities: of cells whose colours are learnt, and that a colour is a neighbour's
+_PACE = 0.1  # weight of a frame in the colours of a person
 _RIM = 4  # cells by which the detector's masks may exceed a person
 # Relative to the root of their area: the background around people that stays visible too; the distance from others.
 _BORDER, _GAP = 0.3, 0.03
@@ -94,10 +97,46 @@ class Scene:
 
     def arms(self, person: Person, margin: float) -> ops.Mask:
         """The visible arms and hands of a person, which are often segmented with somebody behind them."""
-        mask, model = np.zeros(self.shape, np.uint8), body_model()
+        model = body_model()
         is_arm = np.isin(model.colours, (Part.ARM, Part.HAND)) & model.visible(person.joints) & person.has_pose
-        ops.draw_polygons(mask, model.outlines(person.joints, margin)[is_arm] / self.cell, 1)
+        return self._drawn(model.outlines(person.joints, margin)[is_arm])
+
+    def body(self, person: Person) -> ops.Mask:
+        """The cells that a person's pose accounts for; their track if they have none."""
+        if not person.has_pose:
+            return self.tracks[person.number]
+        model = body_model()
+        trunk = model.outlines(person.joints, _TRUNK_MARGIN)[model.joints == 0]
+        return self._drawn(np.concatenate([model.outlines(person.joints), trunk]))
+
+    def _drawn(self, polygons: Float32Array) -> ops.Mask:
+        mask = np.zeros(self.shape, np.uint8)
+        ops.draw_polygons(mask, polygons / self.cell, 1)
         return mask > 0
+
+
+class _Colours:
+    """Colour histograms of the people in one video, by number. They are held in memory only."""
+
+    def __init__(self) -> None:
+        self._known, self._bins = dict[int, Any](), np.zeros((0, 0), int)
+
+    def learn(self, scene: Scene, absent: Collection[int]) -> None:
+        """Advance to the next frame. absent: numbers of people who are not tracked in it, but remembered."""
+        self._bins = (ops.resize_image(ops.to_host(scene.frame.image), scene.shape) // 32).astype(int) @ [64, 8, 1]
+        self._known = {n: each for n, each in self._known.items() if n in absent or n in scene.tracks}
+        for number, index in scene.owners.items():
+            if (mask := scene.masks[index] >= _CLEAR).any():
+                now = np.bincount(self._bins[mask], minlength=512) / mask.sum()
+                self._known[number] = (1 - _PACE) * self._known.get(number, now) + _PACE * now
+
+    def rather(self, some: Collection[int], others: Collection[int]) -> ops.Mask:
+        """The cells whose colours are more typical of some people than of others (Swain and Ballard, 1991)."""
+        first, second = ([self._known[n] for n in numbers if n in self._known] for numbers in (some, others))
+        if not (first and second):
+            return np.zeros(self._bins.shape, bool)
+        share = np.max(first, 0) / (np.max(first, 0) + np.max(second, 0) + 1e-3)
+        return np.asarray(ops.smooth(share[self._bins].astype(np.float32), 1.0) > _THEIRS)
 
 
 class DetectedMasks:
@@ -105,7 +144,7 @@ class DetectedMasks:
 
     def __init__(self) -> None:
         self._carried: Float32Array | None = None  # their last mask without anybody behind them, moved along
-        self._neighbours = set[int]()
+        self._neighbours, self._colours = set[int](), _Colours()
 
     def resume(self, frame: Frame, kept: Kept) -> bool:
         """Advance to the next frame. Returns whether anybody may be shown in it; then call `shown`."""
@@ -126,15 +165,14 @@ class DetectedMasks:
         if new and self._carried is not None:  # they may have been part of that mask all along
             self._carried[ops.dilate_mask(scene.covered(new), 2 * _RIM)] = 0
         self._neighbours = set(kept.neighbours)
+        self._colours.learn(scene, kept.neighbours)
         if not vanished:
             self._carried = ops.as_float32(own)
         else:  # somebody who has vanished behind a kept person may show anywhere around them, as part of their mask
             self._carried = own * (np.float32(0) if self._carried is None else self._carried)
-            known = self._carried >= _CARRIED
-            for person in kept.people:
-                limbs = occupied([Person(0, person.joints)], scene.shape, cell=scene.cell, margin=CLOTHES)
-                known |= limbs if person.has_pose else scene.tracks[person.number]
-            foreign |= ~(own & known)
+            foreign |= ~(own & np.any([self._carried >= _CARRIED, *map(scene.body, kept.people)], axis=0))
+            if all(person.has_pose for person in kept.people):  # a pose may run through both
+                foreign |= self._colours.rather(vanished, masks)
         others = [person for person in scene.frame.people if person.number not in masks]
         foreign |= scene.covered(others) & ~own
         for person in others:
