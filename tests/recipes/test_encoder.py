@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from motionveil.detection.people import decoded
+from motionveil.detection.people import DETECTOR_PATH, decoded
 from motionveil.models.engine import FileSource, load_network
 
 torch = pytest.importorskip("torch")
@@ -157,7 +157,9 @@ def test_the_detector_that_is_written_is_the_one_that_was_trained(rng: np.random
 
     torch.manual_seed(0)
     head = PeopleHead().eval()
-    torch.nn.init.normal_(head.sides.weight, std=0.1)
+    for values in head.parameters():
+        if not values.any():  # some layers begin as zero
+            torch.nn.init.normal_(values, std=0.05)
     features = [
         rng.standard_normal((1, width, 64 // stride, 96 // stride)).astype(np.float32)
         for width, stride in zip(WIDTHS.values(), (8, 16, 32, 8), strict=True)
@@ -169,6 +171,28 @@ def test_the_detector_that_is_written_is_the_one_that_was_trained(rng: np.random
     assert np.allclose(found[:, 0], 1 / (1 + np.exp(-expected[:, 0])), atol=0.01)
     assert np.allclose(found[:, 1:5], 64 * np.log1p(np.exp(expected[:, 1:5])), rtol=0.02)
     assert np.allclose(found[:, 5:], expected[:, 5:], atol=0.01)
+
+
+def test_the_embedded_detector_is_read_as_it_was_written() -> None:
+    pytest.importorskip("onnx")
+    from recipes.encoder.people import PeopleHead, graph_of
+
+    head = PeopleHead()
+    head.load_embedded(DETECTOR_PATH)
+    assert graph_of(head).SerializeToString() == DETECTOR_PATH.read_bytes()
+
+
+def test_average_precision_of_a_detector_on_a_portrait() -> None:
+    pytest.importorskip("onnx")
+    from recipes.encoder.people import PeopleHead
+    from recipes.encoder.train_people import average_precision, described
+    from skimage import data
+
+    head, image = PeopleHead(), np.asarray(data.astronaut(), np.uint8)
+    head.load_embedded(DETECTOR_PATH)
+    boxes = np.array([[1, 20, 15, 365, 511], [1, 400, 0, 440, 100]], np.float32)  # nobody is in the second
+    photo = replace(make_photo("portrait", "coco", image, np.zeros(image.shape[:2], np.uint8)), persons=boxes)
+    assert average_precision(head, described([photo])) == 0.5
 
 
 def two_people() -> Any:

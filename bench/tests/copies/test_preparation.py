@@ -18,7 +18,7 @@ from motionveil_bench.datasets.procedural import Procedural, make
 
 MADE_WITH = {
     "parts_encoder.onnx": "313290568c9c",
-    "people_detector.onnx": "8ede72c72134",
+    "people_detector.onnx": "fa2f849236bd",
     "templates.safetensors": "0e295e671a08",
 }
 ASSETS = Path(motionveil.__file__).parent / "assets"
@@ -32,7 +32,7 @@ def actors(tmp_path_factory: pytest.TempPathFactory) -> Procedural:
 def test_version_stands_for_encoder_and_templates() -> None:
     """Where this fails, copies that are kept somewhere were made with other ones: raise VERSION."""
     made_with = {name: hashlib.sha256((ASSETS / name).read_bytes()).hexdigest()[:12] for name in MADE_WITH}
-    assert (VERSION, made_with) == (11, MADE_WITH)
+    assert (VERSION, made_with) == (12, MADE_WITH)
 
 
 def test_a_copy_is_made_once(actors: Procedural, tmp_path: Path) -> None:

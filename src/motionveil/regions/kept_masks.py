@@ -17,7 +17,8 @@ from ..people.body import body_model, head_of, occupied, silhouette, torso_of
 from ..people.identity import DIFFERENT, colour_distance, colours_of
 from .people import CLOTHES
 
-_OWN, _FOREIGN = 0.5, 0.15  # probabilities from which a cell shows a kept person, and somebody else
+_OWN, _FOREIGN = 0.5, 0.3  # probabilities from which a cell shows a kept person, and somebody else
+_FOREIGN_NEAR = 0.15  # the latter while others are near; alone, their own rim would count
 _CARRIED = 0.9  # minimum probability of a cell that optical flow has carried from an earlier mask
 _SAME_MASK = 0.3  # minimum intersection over union of a track and its mask
 _APART, _MOSTLY = 0.2, 0.6  # fractions of a mask inside another: at most if it is beside it, at least if part of it
@@ -159,7 +160,7 @@ class DetectedMasks:
         """Who is shown in this frame, and where."""
         probabilities = {person.number: scene.probability(person) for person in kept.people}
         masks, theirs = {n: each >= _OWN for n, each in probabilities.items()}, np.sum([*probabilities.values()], 0)
-        own, foreign = theirs >= _OWN, scene.somebody - theirs >= _FOREIGN
+        own, foreign = theirs >= _OWN, scene.somebody - theirs >= (_FOREIGN_NEAR if kept.neighbours else _FOREIGN)
         vanished = set(kept.neighbours) - scene.owners.keys()
         new = [person for person in scene.frame.people if person.number in vanished - self._neighbours]
         if new and self._carried is not None:  # they may have been part of that mask all along

@@ -23,7 +23,7 @@ from .selections import External, counterpart
 
 # Increase this if the same settings would produce other images, for instance with a new encoder. Older copies are then
 # replaced.
-VERSION = 11
+VERSION = 12
 _MASK = "mask"  # the folder to which `motionveil bench export` writes the masks of a video
 
 
