@@ -9,4 +9,4 @@ import motionveil
 
 def test_the_demo_has_one_person(tmp_path: Path) -> None:
     make_video(tmp_path / "demo.mp4")
-    assert len(motionveil.list_people(tmp_path / "demo.mp4").people) == 1
+    assert len(motionveil.list_people(tmp_path / "demo.mp4")) == 1
