@@ -64,7 +64,8 @@ encoder: $(VENV)/recipes
 	$(BIN)/python -m recipes.encoder.silhouettes --data "$(DATA)"
 	$(BIN)/python -m recipes.encoder.train --data "$(DATA)" --out build/encoder
 	$(BIN)/python -m recipes.encoder.export --checkpoint build/encoder/checkpoint.pt --data "$(DATA)"
-	$(BIN)/python -m recipes.encoder.train_people --data "$(DATA)" --out src/motionveil/assets
+	$(BIN)/python -m recipes.encoder.train_people --data "$(DATA)" --out build/encoder
+	cp build/encoder/people_detector.onnx src/motionveil/assets/
 	$(BIN)/python -m recipes.encoder.evaluate --data "$(DATA)"
 
 clean:

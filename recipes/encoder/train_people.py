@@ -1,7 +1,8 @@
 """Train the detector of people alone: ``python -m recipes.encoder.train_people --data DIR --out DIR``.
 
 The embedded encoder stays as it is, and runs as it does in the tool, with 8-bit integers. So a crop costs a third of
-what it costs in `train`. DIR/people_detector.onnx is written as it goes; ``--start`` continues from such a file.
+what it costs in `train`. It is slow on processors without bfloat16.
+DIR/people_detector.onnx is written as it goes; ``--start`` continues from such a file.
 """
 
 from __future__ import annotations
@@ -87,7 +88,7 @@ def average_precision(head: PeopleHead, photos: Sequence[tuple[list[Tensor], Any
                 is_free[(overlaps * is_free).argmax()] = False
             if is_true or not (overlaps[~is_judged] > 0.1).any():
                 results.append((box[4], is_true))
-    hits = np.array([is_true for _, is_true in sorted(results, reverse=True)])
+    hits = np.array([is_true for _, is_true in sorted(results, reverse=True)], bool)
     return float((hits.cumsum() / np.arange(1, len(hits) + 1))[hits].sum() / count)
 
 

@@ -120,11 +120,12 @@ def test_what_was_theirs_before_somebody_vanished_behind_them_stays_visible() ->
 
 
 def test_the_colours_of_somebody_who_has_vanished_stay_hidden_on_their_body() -> None:
-    alone, both = (person(1, 60),), (person(1, 60), person(2, 95))
+    far = person(3, 200)._replace(has_pose=False)
+    alone, both = (person(1, 60), far), (person(1, 60), person(2, 95), far)
     first, second = film(both, alone, still=True)
     first.frames[..., 78:, 0] = second.frames[:, 42:56, ..., 0] = 255  # a red shirt, then a red arm across the chest
     found = iter([segmenting((44, 76), (80, 110)), segmenting((44, 76))])
-    *_, last = keeping(Heads(), [1], detector=lambda frame: next(found)(frame)).stream([first, second])
+    *_, last = keeping(Heads(), [1, 3], detector=lambda frame: next(found)(frame)).stream([first, second])
     assert last[0, [28, 49], 60].tolist() == [1, 0]
 
 
@@ -242,19 +243,18 @@ def test_everybody_is_covered_whole_but_for_what_is_behind_something() -> None:
     assert shown(Everybody()).max() == 0
 
 
-def test_in_a_close_up_only_the_silhouette_is_covered() -> None:
+def test_in_a_close_up_only_the_silhouette_and_the_arms_are_covered() -> None:
     outline = np.array([[40, 0], [80, 0], [80, 60], [40, 60]], np.float32)
     small, large = (Person(1, standing(60, 10, height)[:33], (outline,)) for height in (100, 200))
     assert shown(Everybody(), small)[100, 54] == 1
     assert shown(Everybody(), large)[30, 60] == 1
-    assert shown(Everybody(), large)[72:].max() == 0
+    assert shown(Everybody(), large)[100, 60] == 0
+    assert shown(Everybody(), large)[*large.joints[15, 1::-1].astype(int)] == 1  # a wrist
 
 
-def test_nothing_is_assumed_of_somebody_without_a_pose_who_is_missed() -> None:
-    guessed = person(1, 60)._replace(has_pose=False)
-    assert shown(Everybody(), guessed)[50, 60] == 1
-    assert shown(Everybody(), guessed._replace(is_recognised=False)).max() == 0
-    assert shown(Everybody(), person(1, 60)._replace(is_recognised=False))[50, 60] == 1
+def test_who_is_not_recognised_is_covered_with_or_without_a_pose() -> None:
+    for has_pose in (True, False):
+        assert shown(Everybody(), person(1, 60)._replace(has_pose=has_pose, is_recognised=False))[50, 60] == 1
 
 
 def test_heads_are_covered_whole_and_hands_and_collars_are_not(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -176,6 +176,14 @@ def occupied(
     return mask > 0
 
 
+def arms_of(person: Person, size: tuple[int, int], cell: float, margin: float) -> Mask:
+    """Draw a mask (h, w) of the visible arms and hands of a pose, which silhouettes often lack. See `occupied`."""
+    mask, limbs = np.zeros(size, np.uint8), body_model()
+    is_arm = np.isin(limbs.colours, (Part.ARM, Part.HAND)) & limbs.visible(person.joints) & person.has_pose
+    ops.draw_polygons(mask, limbs.outlines(person.joints, margin)[is_arm] / cell, 1)
+    return mask > 0
+
+
 def silhouette(person: Person, size: tuple[int, int], cell: float) -> Mask:
     """Draw a mask (h, w) of the outlines of a person, or else of their limbs. cell: see `occupied`."""
     if not person.outlines:

@@ -10,10 +10,10 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import DeviceFloats, Float32Array, Part, Person
+from .._core.types import DeviceFloats, Float32Array, Person
 from ..detection.frames import Frame
 from ..detection.people import Segmentation, Segmenter
-from ..people.body import body_model, head_of, occupied, silhouette, torso_of
+from ..people.body import arms_of, body_model, head_of, occupied, silhouette, torso_of
 from ..people.identity import DIFFERENT, colour_distance, colours_of
 from .people import CLOTHES
 
@@ -80,9 +80,8 @@ class Scene:
         others += [each >= _FOREIGN for index, each in enumerate(self.masks) if index != self.owners.get(person.number)]
         is_free, track = ~np.any([np.zeros(self.shape, bool), *others], axis=0), self.tracks[person.number]
         if person.number in self.owners:  # thin limbs are often missing from masks
-            return ops.greatest(
-                [self.masks[self.owners[person.number]], (self.arms(person, 0) & is_free).astype(np.float32)]
-            )
+            arms = arms_of(person, self.shape, self.cell, 0) & is_free
+            return ops.greatest([self.masks[self.owners[person.number]], arms.astype(np.float32)])
         return np.asarray(track & is_free[track].all(), np.float32)  # too small to be segmented, but alone
 
     def covered(self, people: Sequence[Person]) -> ops.Mask:
@@ -96,23 +95,13 @@ class Scene:
         offsets = ops.pixel_grid(*self.shape) * self.cell - head_of(person.joints)
         return np.asarray(np.linalg.norm(offsets, axis=-1) < _SAME_HEAD * torso_of(person.joints))
 
-    def arms(self, person: Person, margin: float) -> ops.Mask:
-        """The visible arms and hands of a person, which are often segmented with somebody behind them."""
-        model = body_model()
-        is_arm = np.isin(model.colours, (Part.ARM, Part.HAND)) & model.visible(person.joints) & person.has_pose
-        return self._drawn(model.outlines(person.joints, margin)[is_arm])
-
     def body(self, person: Person) -> ops.Mask:
         """The cells that a person's pose accounts for; their track if they have none."""
         if not person.has_pose:
             return self.tracks[person.number]
-        model = body_model()
+        mask, model = np.zeros(self.shape, np.uint8), body_model()
         trunk = model.outlines(person.joints, _TRUNK_MARGIN)[model.joints == 0]
-        return self._drawn(np.concatenate([model.outlines(person.joints), trunk]))
-
-    def _drawn(self, polygons: Float32Array) -> ops.Mask:
-        mask = np.zeros(self.shape, np.uint8)
-        ops.draw_polygons(mask, polygons / self.cell, 1)
+        ops.draw_polygons(mask, np.concatenate([model.outlines(person.joints), trunk]) / self.cell, 1)
         return mask > 0
 
 
@@ -172,12 +161,12 @@ class DetectedMasks:
         else:  # somebody who has vanished behind a kept person may show anywhere around them, as part of their mask
             self._carried = own * (np.float32(0) if self._carried is None else self._carried)
             foreign |= ~(own & np.any([self._carried >= _CARRIED, *map(scene.body, kept.people)], axis=0))
-            if all(person.has_pose for person in kept.people):  # a pose may run through both
-                foreign |= self._colours.rather(vanished, masks)
+            for person in (each for each in kept.people if each.has_pose):  # a pose may run through both
+                foreign |= masks[person.number] & self._colours.rather(vanished, [person.number])
         others = [person for person in scene.frame.people if person.number not in masks]
         foreign |= scene.covered(others) & ~own
-        for person in others:
-            foreign |= scene.arms(person, CLOTHES / 2)
+        for person in others:  # their arms are often segmented with somebody behind them
+            foreign |= arms_of(person, scene.shape, scene.cell, CLOTHES / 2)
         heads = _other_heads(scene.heads & ~foreign, own, map(scene.around_head, kept.people))
         return Shown(masks, own, foreign | heads, _GAP)
 

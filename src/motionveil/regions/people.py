@@ -11,13 +11,13 @@ from .. import ops
 from .._core.concurrency import fork
 from .._core.types import Clip, DeviceFloats, Float32Array, Part, Person, UInt8Array
 from ..detection.people import overlap
-from ..people.body import FACE, box_of, has_figure, is_certain, occupied, silhouette, torso_of
+from ..people.body import FACE, arms_of, box_of, has_figure, is_certain, occupied, silhouette, torso_of
 from .region import Seen
 from .template_saliency import TemplateSaliency
 
 CELL = 4  # side of the cells of masks of people, in pixels
 _HELD = Fraction(2)  # seconds for which an occluded person stays covered at their last visible position
-_CLOSE = 0.4  # length of a torso, relative to the short side, from which a pose is too inexact to cover anything
+_CLOSE = 0.4  # length of a torso, relative to the short side, from which a pose covers much background
 _HEADS = (Part.HAIR, Part.FACE)
 _HEADS_MARGIN = 4.0  # margin around heads in `Clip.what`, in cells
 
@@ -34,8 +34,7 @@ class Everybody:
     """Opacity 1 on all tracked people, with their clothes. Needs `Clip.people`.
 
     This covers people and limbs that `TemplateSaliency` misses. People who are occluded stay covered at their last
-    visible position for two seconds. Only silhouettes count in close-ups, and nothing is assumed of people without a
-    pose while they are not recognised.
+    visible position for two seconds. In close-ups, only silhouettes and arms count.
     """
 
     def __repr__(self) -> str:
@@ -48,8 +47,7 @@ class Everybody:
             size = (clip.frames.shape[1], clip.frames.shape[2])
             small = -(-size[0] // CELL), -(-size[1] // CELL)
             found = []
-            for everybody, time in zip(clip.people or ((),) * len(clip), clip.pts, strict=True):
-                people = [person for person in everybody if person.has_pose or person.is_recognised]
+            for people, time in zip(clip.people or ((),) * len(clip), clip.pts, strict=True):
                 visible |= {person.number: (person, time) for person in people if is_certain(person.joints)}
                 present = {person.number for person in people}
                 visible = {n: last for n, last in visible.items() if n in present and time - last[1] <= _HELD}
@@ -57,6 +55,9 @@ class Everybody:
                 for person, _ in visible.values():
                     if person.outlines and torso_of(person.joints) > _CLOSE * min(size):
                         mask |= ops.dilate_mask(silhouette(person, small, CELL), 1)
+                        mask |= arms_of(
+                            person, small, CELL, CLOTHES
+                        )
                     else:
                         mask |= occupied([person], small, cell=CELL, margin=CLOTHES, visible=True)
                 found.append(ops.resize_map(mask.astype(np.float32), size))
