@@ -495,6 +495,8 @@ class _Poses:
                 track.shift, track.speed, track.posed = track.shift + moved, track.speed + moved / seconds / 2, now
                 self.add(track, stabilised(body.joints, track.joints[-1]))
                 return
+        if track.posed is None and track.detection.box[4] < _START_WITHOUT_POSE:
+            return  # too little to start a track is too little to assume one
         if now - max(track.seen, track.posed or track.seen) <= _HELD[track.detection.source]:
             expected[:, 3] *= track.posed is None
             track.speed = _DAMPING * track.speed
