@@ -196,6 +196,20 @@ def test_people_without_a_pose_are_tracked_by_their_outlines() -> None:
     assert [*outline.min(0), *outline.max(0)] == pytest.approx([104, 10, 136, 110], abs=4)
 
 
+@pytest.mark.parametrize(("score", "is_assumed"), [(0.9, True), (0.3, False)])
+def test_only_a_clear_detection_without_a_pose_is_carried_on(score: float, is_assumed: bool) -> None:
+    world = World(lambda t: None if t >= 20 else 200)
+
+    def detect(frame: UInt8Array) -> Segmentation:
+        found = world.detect(frame)
+        found.boxes[:, 4] = score if frame[0, 0, 0] else 1
+        return found
+
+    clips = People(detect, lambda image, square: Body(standing(0), 0.0)).stream(world.frames(21))
+    people = [frame for clip in clips for frame in clip.people or ()]
+    assert (len(people[15]), len(people[20])) == (1, is_assumed)
+
+
 def meeting(*clothes: tuple[int, int, int]) -> list[dict[int, Person]]:
     """Two people walk up to each other, stand in the same place for a second, and return."""
 
