@@ -55,9 +55,7 @@ class Everybody:
                 for person, _ in visible.values():
                     if person.outlines and torso_of(person.joints) > _CLOSE * min(size):
                         mask |= ops.dilate_mask(silhouette(person, small, CELL), 1)
-                        mask |= arms_of(
-                            person, small, CELL, CLOTHES
-                        )
+                        mask |= arms_of(person, small, CELL, CLOTHES)
                     else:
                         mask |= occupied([person], small, cell=CELL, margin=CLOTHES, visible=True)
                 found.append(ops.resize_map(mask.astype(np.float32), size))
