@@ -66,7 +66,7 @@ def described(photos: Sequence[Photo]) -> list[tuple[list[Tensor], Any]]:
     encoder, found = _encoder(), []
     for photo in photos:
         size = np.array(photo.labels.shape)
-        height, width = fitting_size(*(size * SIDE / size.min()), MULTIPLE)
+        height, width = fitting_size(size[0] * SIDE / size.min(), size[1] * SIDE / size.min(), MULTIPLE)
         features = encoder(ops.resize_image(photo.images[0], (height, width))[None])
         factors = np.array([1, *[width / size[1], height / size[0]] * 2], np.float32)
         found.append(([_tensor(each) for each in features], photo.persons * factors))
@@ -115,7 +115,7 @@ def train(options: argparse.Namespace) -> None:
         torch.optim.AdamW(rest, weight_decay=0.0),
     ]
     next(batches)  # the photographs are loaded
-    begin, reported, losses = time.monotonic(), -1, []
+    begin, reported, losses = time.monotonic(), -1, list[float]()
     for step, (features, target) in enumerate(batches, 1):
         done = (time.monotonic() - begin) / (60 * options.minutes)
         if int(12 * done) > reported:

@@ -123,7 +123,8 @@ def test_the_colours_of_somebody_who_has_vanished_stay_hidden_on_their_body() ->
     far = person(3, 200)._replace(has_pose=False)
     alone, both = (person(1, 60), far), (person(1, 60), person(2, 95), far)
     first, second = film(both, alone, still=True)
-    first.frames[..., 78:, 0] = second.frames[:, 42:56, ..., 0] = 255  # a red shirt, then a red arm across the chest
+    np.asarray(first.frames)[..., 78:, 0] = 255  # a red shirt
+    np.asarray(second.frames)[:, 42:56, :, 0] = 255  # a red arm across the chest
     found = iter([segmenting((44, 76), (80, 110)), segmenting((44, 76))])
     *_, last = keeping(Heads(), [1, 3], detector=lambda frame: next(found)(frame)).stream([first, second])
     assert last[0, [28, 49], 60].tolist() == [1, 0]
