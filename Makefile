@@ -11,7 +11,7 @@ BENCH_CHANGED = $(CI)$(shell (git diff --name-only main -- bench && git status -
 # Where Python may not keep what it has compiled, every process that a test starts compiles everything again.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test test-all coverage style lint format docs encoder clean
+.PHONY: demo test test-all coverage style lint format docs encoder dinov2 clean
 
 # One stamp per set of packages: repeated runs install nothing.
 $(VENV)/demo: PACKAGES := --editable '.[demo]'
@@ -67,6 +67,10 @@ encoder: $(VENV)/recipes
 	$(BIN)/python -m recipes.encoder.train_people --data "$(DATA)" --out build/encoder
 	cp build/encoder/people_detector.onnx src/motionveil/assets/
 	$(BIN)/python -m recipes.encoder.evaluate --data "$(DATA)"
+
+# Write the embedded DINOv2 and train its head again: make dinov2 DATA=folder with parts/, parts_indoor/ and wild/
+dinov2: $(VENV)/recipes
+	$(BIN)/python -m recipes.dinov2.train --data "$(DATA)"
 
 clean:
 	rm -rf $(VENV) build demo .mypy_cache .ruff_cache .pytest_cache

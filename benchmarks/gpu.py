@@ -26,7 +26,7 @@ from benchmarks.pipeline import SIZE, clips, load
 from motionveil import ops
 from motionveil._core.types import UInt8Array
 from motionveil.flow import with_motion
-from motionveil.models.engine import has_cuda, require_torch
+from motionveil.networks.engine import has_cuda, require_torch
 from motionveil.obfuscation.factory import assemble
 from motionveil.obfuscation.obfuscators import Selective, on_device, on_host
 from motionveil.obfuscation.presets import PRESETS
@@ -41,7 +41,7 @@ def build(vit: Path | None, raft: Path | None, folder: Path, frame: UInt8Array, 
         torch.save(golden.random_vit(**golden.SMALL), vit)
     if raft is None:
         raft = folder / "raft.pth"
-        torch.save(import_module("motionveil.models.raft").RAFT("large").state_dict(), raft)
+        torch.save(import_module("motionveil.networks.raft").RAFT("large").state_dict(), raft)
     extractor = motionveil.ViTEncoder("dino_vits8", weights=vit, stride=4, engine=engine)
     template = motionveil.make_template("middle", frame, motionveil.Point(SIZE[0] / 2, SIZE[1] / 2), extractor)
     region = motionveil.TemplateSaliency(extractor, [template], coverage=PRESETS["paper"].coverage)

@@ -37,14 +37,14 @@ from tests.golden.random_vit import SMALL, random_vit
 import motionveil
 from motionveil import ops
 from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array
-from motionveil.detection.features import PartsEncoder, ViTEncoder
+from motionveil.networks.features import PartsEncoder, ViTEncoder
 from motionveil.detection.template_transfer import find_templates
 from motionveil.detection.templates import Template, built_in_library, make_template
 from motionveil.flow import RAFTFlow, with_motion
-from motionveil.models.engine import read_checkpoint
-from motionveil.models.raft import load_raft
-from motionveil.models.vit import standard_names
-from motionveil.models.weights import find_weights
+from motionveil.networks.engine import read_checkpoint
+from motionveil.networks.raft import load_raft
+from motionveil.networks.vit import standard_names
+from motionveil.networks.weights import find_weights
 from motionveil.obfuscation.factory import assemble
 from motionveil.obfuscation.presets import get_preset
 

@@ -28,7 +28,7 @@ from tests.golden.random_vit import SMALL, random_vit
 
 from benchmarks.paper_path import TEMPLATES, load, outside
 from motionveil._core.types import Float32Array, UInt8Array
-from motionveil.detection.features import PartsEncoder, ViTEncoder
+from motionveil.networks.features import PartsEncoder, ViTEncoder
 from motionveil.detection.template_transfer import find_templates
 from motionveil.detection.templates import Template, built_in_library, clamped_cosines
 

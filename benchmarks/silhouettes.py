@@ -16,7 +16,7 @@ import numpy as np
 import motionveil
 from motionveil import ops
 from motionveil._core.types import UInt8Array
-from motionveil.detection.hub_detector import HubDetector, load_segmenter
+from motionveil.networks.hub_detector import HubDetector, load_segmenter
 from motionveil.detection.people import Segmenter, overlap
 
 _SIDE = 384  # of the segmenter's input; a clip takes one to five minutes on two cores

@@ -14,11 +14,11 @@ import pytest
 import torch
 
 from motionveil._core.types import Clip, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
-from motionveil.detection.features import MULTIPLE, DescriptorGrid, PartsEncoder
+from motionveil.networks.features import MULTIPLE, DescriptorGrid, PartsEncoder
 from motionveil.detection.templates import Template
 from motionveil.flow import FlowEstimator
-from motionveil.models.engine import ModuleSource, cache_folder
-from motionveil.models.engine.openvino import OpenVINONetwork
+from motionveil.networks.engine import ModuleSource, cache_folder
+from motionveil.networks.engine.openvino import OpenVINONetwork
 
 from .golden.random_vit import NARROW, random_vit
 

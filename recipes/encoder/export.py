@@ -20,7 +20,7 @@ import onnx
 import torch
 from onnx import TensorProto, helper
 
-from motionveil.detection.people import DETECTOR_PATH
+from motionveil.networks.segmenter import DETECTOR_PATH
 from motionveil.detection.templates import SIGNS, Template, TemplateLibrary
 
 from .data import ATTRIBUTES

@@ -17,7 +17,7 @@ from onnx import TensorProto, helper
 from torch import Tensor, nn
 from torch.nn import functional
 
-from motionveil.detection.people import BOX_WEIGHT
+from motionveil.networks.segmenter import BOX_WEIGHT
 
 from .graph import GraphWriter, written_weights
 from .people_crops import MAX_PEOPLE, REACH, STRIDE, Target
@@ -113,7 +113,7 @@ def people_loss(found: Tensor, target: Target) -> dict[str, Tensor]:
 
 
 def _owner_loss(boxes: Tensor, embeddings: Tensor, who: Tensor, heat: Tensor) -> Tensor:
-    """The cross entropy of whose the cells (h, w, ...) of one crop are, as `detection.people.decoded` decides it."""
+    """The cross entropy of whose the cells (h, w, ...) of one crop are, as `networks.segmenter.decoded` decides it."""
     boxes, embeddings, heat, who = (each[who > 0] for each in (boxes, embeddings, heat, who))
     numbers, who, cells = who.unique(return_inverse=True, return_counts=True)
     if len(numbers) < 2:

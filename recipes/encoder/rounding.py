@@ -19,7 +19,7 @@ import onnx
 from onnx import TensorProto, helper, numpy_helper
 
 from motionveil.detection.templates import TemplateLibrary
-from motionveil.models.engine.openvino import import_openvino
+from motionveil.networks.engine.openvino import import_openvino
 
 from .data import DOMAINS, UInt8Array, load_photo, read_image, split_names, split_paths
 from .network import MULTIPLE

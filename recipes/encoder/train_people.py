@@ -20,9 +20,10 @@ import torch
 from torch import Tensor, nn
 
 from motionveil import ops
-from motionveil.detection.features import ENCODER_PATH, fitting_size
-from motionveil.detection.people import DETECTOR_PATH, FEATURES, SIDE, decoded, overlap
-from motionveil.models.engine import FileSource, load_network
+from motionveil.networks.features import ENCODER_PATH, fitting_size
+from motionveil.networks.segmenter import DETECTOR_PATH, FEATURES, SIDE, decoded
+from motionveil.networks.boxes import box_iou
+from motionveil.networks.engine import FileSource, load_network
 
 from .coco import load_coco
 from .crops import Mixture
@@ -82,8 +83,8 @@ def average_precision(head: PeopleHead, photos: Sequence[tuple[list[Tensor], Any
         output[0], output[1:5] = output[0].sigmoid(), REACH * nn.functional.softplus(output[1:5])
         is_judged = (persons[:, 0] >= SURE) & (persons[:, 4] - persons[:, 2] >= _SMALLEST)
         is_free, count = is_judged.copy(), count + int(is_judged.sum())
-        for box in decoded(output.numpy(), 0.05).boxes:
-            overlaps = overlap(box, persons[:, 1:])
+        for box in decoded(output.numpy(), 0.05)[0]:
+            overlaps = box_iou(box, persons[:, 1:])
             if is_true := (overlaps * is_free).max(initial=0) >= 0.5:
                 is_free[(overlaps * is_free).argmax()] = False
             if is_true or not (overlaps[~is_judged] > 0.1).any():

@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 import torch
 
-from motionveil.detection.features import ENCODER_PATH
-from motionveil.detection.people import DETECTOR_PATH
+from motionveil.networks.features import ENCODER_PATH
+from motionveil.networks.segmenter import DETECTOR_PATH
 from motionveil.detection.templates import built_in_library
 
 from .data import ATTRIBUTES

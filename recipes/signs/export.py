@@ -12,7 +12,7 @@ import onnx
 import torch
 from onnx import TensorProto, helper
 
-from motionveil.detection.features import SIGNS_PATH
+from motionveil.networks.features import SIGNS_PATH
 from motionveil.detection.templates import BUILT_IN_PATH, Template, TemplateLibrary
 
 from ..encoder.graph import GraphWriter

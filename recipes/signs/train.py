@@ -16,7 +16,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
-from motionveil.models.engine import FileSource, load_network
+from motionveil.networks.engine import FileSource, load_network
 
 from ..encoder.data import IGNORE
 from ..encoder.train import pretrained

@@ -26,7 +26,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Person, Point, VideoInfo
     from .audit import Attackers, Audit, audit_video
-    from .detection.features import FEATURE_EXTRACTORS, DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
+    from .networks.features import FEATURE_EXTRACTORS, DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
     from .detection.template_transfer import Found, find_templates
     from .detection.templates import (
         Template,
@@ -53,8 +53,8 @@ if TYPE_CHECKING:
         StaticNoise,
     )
     from .flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator, RAFTFlow, with_motion
-    from .models.engine import read_checkpoint
-    from .models.weights import WEIGHTS, Weights, fetch_weights, find_weights
+    from .networks.engine import read_checkpoint
+    from .networks.weights import WEIGHTS, Weights, fetch_weights, find_weights
     from .noise import STATISTICS, NoiseField, NoiseStatistics
     from .obfuscation.factory import Networks, build_obfuscator, make_filler
     from .obfuscation.obfuscators import Explained, Obfuscator, Selective
@@ -95,7 +95,7 @@ _LAZY = {
     "audit": ("Attackers", "Audit", "audit_video"),
     "obfuscation.factory": ("Networks", "build_obfuscator", "make_filler"),
     "pipeline.exports": ("Export", "write_export", "write_saliency"),
-    "detection.features": ("FEATURE_EXTRACTORS", "DescriptorGrid", "FeatureExtractor", "PartsEncoder", "ViTEncoder"),
+    "networks.features": ("FEATURE_EXTRACTORS", "DescriptorGrid", "FeatureExtractor", "PartsEncoder", "ViTEncoder"),
     "fillers": (
         "FILLERS", "FigureAndGround", "Filler", "GaussianBlur", "IidNoise", "Inpainting", "MeanFill", "MotionNoise",
         "Pixelation", "Resampling", "SolidColour", "StandIn", "StaticNoise",
@@ -127,8 +127,8 @@ _LAZY = {
     "detection.template_transfer": ("Found", "find_templates"),
     "_core.types": ("Clip", "DeviceFloats", "DeviceFrames", "DeviceImage", "Person", "Point", "VideoInfo"),
     "video": ("Encoding", "Source", "Video", "VideoWriter", "open_source", "open_video", "probe", "read_picture"),
-    "models.engine": ("read_checkpoint",),
-    "models.weights": ("WEIGHTS", "Weights", "fetch_weights", "find_weights"),
+    "networks.engine": ("read_checkpoint",),
+    "networks.weights": ("WEIGHTS", "Weights", "fetch_weights", "find_weights"),
 }  # fmt: skip
 _HOME = {name: module for module, names in _LAZY.items() for name in names}
 

@@ -17,7 +17,7 @@ import safetensors.numpy
 from motionveil import drawing
 from motionveil._core.errors import TemplateError
 from motionveil._core.printable import printable
-from motionveil.detection.features import PartsEncoder
+from motionveil.networks.features import PartsEncoder
 from motionveil.detection.templates import (
     Template,
     TemplateLibrary,

@@ -9,7 +9,7 @@ import pytest
 
 from motionveil._core.errors import WeightsError
 from motionveil.audit.detectors import ONNXDetector, YuNet
-from motionveil.detection.features import ENCODER_PATH
+from motionveil.networks.features import ENCODER_PATH
 
 from ..conftest import ROOT
 

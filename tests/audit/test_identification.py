@@ -26,7 +26,7 @@ from motionveil.audit.identification import (
     _crops,
     identify,
 )
-from motionveil.detection.features import ENCODER_PATH
+from motionveil.networks.features import ENCODER_PATH
 
 from ..conftest import textured
 

@@ -20,7 +20,7 @@ from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array, Video
 from motionveil.audit.detectors import EVERYBODY, Detector, YuNet
 from motionveil.audit.footage import ExcerptChooser, Pair, PairReader, altered_area
 from motionveil.audit.measures import Coverage, PartFinder, Reading, Redetection, measure, middle_of, strides
-from motionveil.detection.features import DescriptorGrid
+from motionveil.networks.features import DescriptorGrid
 from motionveil.obfuscation.factory import build_obfuscator
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.pipeline.runner import Window

@@ -11,9 +11,9 @@ import pytest
 from motionveil import drawing
 from motionveil._core.errors import OptionError, WeightsError
 from motionveil._core.types import UInt8Array
-from motionveil.detection.features import ENCODER_PATH, FEATURE_EXTRACTORS, PERSON, PartsEncoder, confirmed
+from motionveil.networks.features import ENCODER_PATH, FEATURE_EXTRACTORS, PERSON, PartsEncoder, confirmed
 from motionveil.detection.templates import ATTRIBUTES, built_in_library, saliency_maps
-from motionveil.models.engine import ENGINES, load_network
+from motionveil.networks.engine import ENGINES, load_network
 
 from ..conftest import ROOT, textured
 

@@ -9,7 +9,7 @@ from skimage import data
 
 from motionveil import ops
 from motionveil._core.types import DeviceFrames, Float32Array
-from motionveil.detection.features import DescriptorGrid, PartsEncoder, index_of, pooled, tiles, windows
+from motionveil.networks.features import DescriptorGrid, PartsEncoder, index_of, pooled, tiles, windows
 from motionveil.detection.templates import built_in_library, clamped_cosines
 from motionveil.regions import Coverage, TemplateSaliency
 

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.errors import OptionError, WeightsError
-from motionveil.detection.hub_detector import HubDetector, load_segmenter
+from motionveil.networks.hub_detector import HubDetector, load_segmenter
 
 transformers = pytest.importorskip("transformers")
 LABELS = {0: "N/A", 1: "person", 2: "car"}

@@ -13,7 +13,7 @@ from motionveil import ops
 from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import DeviceFrames, Point, UInt8Array
 from motionveil.cli.template import show
-from motionveil.detection.features import DescriptorGrid
+from motionveil.networks.features import DescriptorGrid
 from motionveil.detection.templates import (
     Template,
     TemplateLibrary,

@@ -7,7 +7,7 @@ import pytest
 
 from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import Point
-from motionveil.detection.features import DescriptorGrid
+from motionveil.networks.features import DescriptorGrid
 from motionveil.detection.templates import Template, clamped_cosines, combine, saliency_maps, to_frame
 from motionveil.regions.template_saliency import opacity_curve
 

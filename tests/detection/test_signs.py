@@ -16,7 +16,7 @@ from PIL import Image, ImageDraw, ImageFont
 from motionveil import Window, obfuscate_video, open_source
 from motionveil._core.errors import TemplateError
 from motionveil._core.types import Clip, Part, UInt8Array
-from motionveil.detection.features import SIGNS_PATH, SignsEncoder
+from motionveil.networks.features import SIGNS_PATH, SignsEncoder
 from motionveil.detection.templates import GROUPS, SIGNS, Template, built_in_library, check_fingerprints, saliency_maps
 from motionveil.obfuscation.factory import Networks, choose_region
 from motionveil.regions import TemplateSaliency, Where, everything_in, seen

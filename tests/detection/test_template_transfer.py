@@ -15,7 +15,7 @@ import torch
 from motionveil import drawing
 from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import UInt8Array
-from motionveil.detection.features import PartsEncoder, ViTEncoder
+from motionveil.networks.features import PartsEncoder, ViTEncoder
 from motionveil.detection.template_transfer import draw_found, find_templates
 from motionveil.detection.templates import GROUPS, Template, TemplateLibrary, built_in_library
 from motionveil.noise import KINETICS, NoiseStatistics

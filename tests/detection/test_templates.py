@@ -12,7 +12,7 @@ from safetensors.numpy import save
 
 from motionveil._core.errors import OptionError, OutputError, TemplateError
 from motionveil._core.types import Point
-from motionveil.detection.features import PartsEncoder
+from motionveil.networks.features import PartsEncoder
 from motionveil.detection.templates import (
     ATTRIBUTES,
     GROUPS,

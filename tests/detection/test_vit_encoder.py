@@ -13,10 +13,10 @@ from PIL import Image
 from motionveil import ops
 from motionveil._core.errors import OptionError, TemplateError, WeightsError
 from motionveil._core.types import Point
-from motionveil.detection.features import BACKBONES, ViTEncoder
+from motionveil.networks.features import BACKBONES, ViTEncoder
 from motionveil.detection.templates import make_template, matched, saliency_maps, template_of
-from motionveil.models.vit import DescriptorTransformer
-from motionveil.models.weights import WEIGHTS
+from motionveil.networks.vit import DescriptorTransformer
+from motionveil.networks.weights import WEIGHTS
 
 from ..conftest import textured
 from ..golden.random_vit import NARROW, random_vit

@@ -139,8 +139,8 @@ def main() -> None:
     import torch
     from torchvision.models import optical_flow
 
-    from motionveil.models.engine import read_checkpoint
-    from motionveil.models.raft import RAFT
+    from motionveil.networks.engine import read_checkpoint
+    from motionveil.networks.raft import RAFT
 
     reference = _reference(options.reference, small=True, weights=read_checkpoint(options.weights))
     real: dict[str, Any] = {"pairs": json.dumps(PAIRS)}

@@ -20,7 +20,7 @@ import numpy as np
 import torch
 
 from motionveil._core.types import Float32Array
-from motionveil.models.vit import DescriptorTransformer, Facet
+from motionveil.networks.vit import DescriptorTransformer, Facet
 
 from .random_vit import NARROW, SMALL, random_image, random_vit
 

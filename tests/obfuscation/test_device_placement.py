@@ -19,7 +19,7 @@ import pytest
 import motionveil
 from motionveil import ops
 from motionveil._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Point, UInt8Array
-from motionveil.detection.features import DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
+from motionveil.networks.features import DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
 from motionveil.fillers import FigureAndGround, MotionNoise
 from motionveil.flow import DISFlow, FlowEstimator, RAFTFlow, with_motion
 from motionveil.noise import Transport

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from motionveil.detection.people import DETECTOR_PATH, decoded
-from motionveil.models.engine import FileSource, load_network
+from motionveil.networks.engine import FileSource, load_network
 
 torch = pytest.importorskip("torch")
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil.models.engine import FileSource, load_network
+from motionveil.networks.engine import FileSource, load_network
 
 from ..conftest import textured
 

@@ -12,7 +12,7 @@ import pytest
 
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Part, Point, UInt8Array
-from motionveil.detection.features import DescriptorGrid
+from motionveil.networks.features import DescriptorGrid
 from motionveil.detection.templates import GROUPS, Cells
 from motionveil.flow import with_motion
 from motionveil.regions import Coverage, Doubt, TemplateSaliency, doubt_messages

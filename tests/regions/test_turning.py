@@ -11,7 +11,7 @@ import pytest
 
 from motionveil import drawing, ops
 from motionveil._core.types import DeviceImage, Float32Array, Point, UInt8Array
-from motionveil.detection.features import DescriptorGrid, PartsEncoder
+from motionveil.networks.features import DescriptorGrid, PartsEncoder
 from motionveil.detection.templates import built_in_library
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.pipeline.obfuscation import obfuscate_video

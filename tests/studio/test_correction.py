@@ -9,7 +9,7 @@ import pytest
 
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Point
-from motionveil.detection.features import PartsEncoder
+from motionveil.networks.features import PartsEncoder
 from motionveil.ops import Mask
 from motionveil.studio.preview import false_detection, missed_person
 

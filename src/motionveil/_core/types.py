@@ -103,6 +103,10 @@ class Point(NamedTuple):
     y: float
 
 
+BODY_PARTS = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg", "other_person")
+"""The parts of people that networks tell apart. 'other_person' is neck, nose, chin, hats and scarves."""
+
+
 class Part(IntEnum):
     """The content of a cell of `Clip.what`."""
 

@@ -11,10 +11,10 @@ import numpy as np
 from .. import ops
 from .._core.errors import WeightsError
 from .._core.types import Float32Array, UInt8Array
-from ..detection.hub_detector import HubDetector
+from ..networks.hub_detector import HubDetector
 from ..detection.people import non_maximum_suppression
-from ..models.engine import load_network
-from ..models.weights import find_weights
+from ..networks.engine import load_network
+from ..networks.weights import find_weights
 
 EVERYBODY = "everybody"  # `kind` of person detectors, which run on the original only
 

@@ -10,9 +10,9 @@ import numpy as np
 from .. import ops
 from .._core.errors import WeightsError
 from .._core.types import Float32Array, UInt8Array
-from ..detection.features import PartsEncoder
+from ..networks.features import PartsEncoder
 from ..detection.templates import GROUPS, built_in_library, saliency_maps
-from ..models.engine import load_network
+from ..networks.engine import load_network
 
 OWN = "the person in the original"
 _FACE = ("forehead", "eyes", "cheek", "lips")

@@ -15,7 +15,7 @@ import numpy as np
 from .. import drawing, ops
 from .._core.errors import DependencyError
 from .._core.types import Float32Array, UInt8Array
-from ..detection.features import FeatureExtractor, PartsEncoder
+from ..networks.features import FeatureExtractor, PartsEncoder
 from ..detection.people import overlap
 from ..detection.templates import GROUPS, Cells, Template, built_in_library, clamped_cosines, refine
 from .detectors import EVERYBODY, Detector

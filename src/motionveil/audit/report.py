@@ -14,7 +14,7 @@ from .. import drawing, ops
 from .._core.atomic_files import Transaction, check_folder, make_folders, remove_empty, sweep
 from .._core.errors import OutputError
 from .._core.types import UInt8Array
-from ..detection.features import ASSETS
+from ..networks.weights import ASSETS
 from ..pipeline.runner import Window, first_frames
 from ..regions import Doubt
 from .measures import REPLACED, Measures

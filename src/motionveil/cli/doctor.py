@@ -8,10 +8,10 @@ import click
 import numpy as np
 
 from .._core.errors import MotionveilError
-from ..detection.features import PartsEncoder
+from ..networks.features import PartsEncoder
 from ..detection.templates import built_in_library, default_library, user_library_path
-from ..models.engine import cache_folder, describe_engine
-from ..models.weights import WEIGHTS, locate
+from ..networks.engine import cache_folder, describe_engine
+from ..networks.weights import WEIGHTS, locate
 from ..outputs.run_manifest import library_versions
 from ..video import CODECS, codec_available
 from .terminal import say

@@ -12,10 +12,10 @@ import click
 from click.types import FuncParamType
 
 from .._core.errors import OptionError
-from ..detection.features import FEATURE_EXTRACTORS
+from ..networks.features import FEATURE_EXTRACTORS
 from ..fillers import FILLERS
 from ..flow import FLOW_ESTIMATORS
-from ..models.engine import ENGINES, PRECISIONS
+from ..networks.engine import ENGINES, PRECISIONS
 from ..obfuscation.factory import DEFAULT_HIDE, check_filler_options
 from ..obfuscation.presets import PRESETS, Preset, get_preset
 from ..pipeline.runner import Window

@@ -5,7 +5,7 @@ from typing import Any
 
 import click
 
-from ..detection.hub_detector import HubDetector
+from ..networks.hub_detector import HubDetector
 from ..people import People
 from ..pipeline.people_list import write_people
 from ..video import source_name

@@ -12,7 +12,7 @@ import numpy as np
 from .. import drawing
 from .._core.errors import OptionError, OutputError, TemplateError
 from .._core.types import Point, UInt8Array
-from ..detection.features import FeatureExtractor, PartsEncoder, ViTEncoder
+from ..networks.features import FeatureExtractor, PartsEncoder, ViTEncoder
 from ..detection.template_transfer import draw_found
 from ..detection.templates import (
     GROUPS,
@@ -30,7 +30,7 @@ from ..detection.templates import (
     template_of,
     user_library_path,
 )
-from ..models.engine import read_vector
+from ..networks.engine import read_vector
 from ..obfuscation.factory import OBJECT_COVERAGE, Networks, choose_templates
 from ..obfuscation.presets import get_preset
 from ..pipeline.runner import Window, first_frames
@@ -96,8 +96,8 @@ def _check_absent(path: Path, overwrite: bool) -> None:
 def add(name: str, image: Path | None, descriptor: Path | None, overwrite: bool, **options: Any) -> None:
     """Create a template of an object from points in an image, or from a descriptor of the published code.
 
-    By default, DINOv2 finds objects; fetch it once with: motionveil weights fetch dinov2_vits14. With other --features,
-    the template is the descriptor at one point, as published.
+    By default, the embedded DINOv2 finds objects. With other --features, the template is
+    the descriptor at one point, as published.
     """
     points, not_points = ([Point(*point) for point in options[name]] for name in ("points", "not_points"))
     if (descriptor is None) == (image is None) or (descriptor is not None and (points or not_points)):

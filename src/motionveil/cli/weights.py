@@ -5,7 +5,7 @@ from pathlib import Path
 import click
 
 from .._core.errors import WeightsError
-from ..models.weights import (
+from ..networks.weights import (
     WEIGHTS,
     Weights,
     fetch_weights,

@@ -12,8 +12,9 @@ import numpy as np
 
 from .. import ops
 from .._core.types import DeviceImage, Float32Array, UInt8Array
-from ..models.engine import FileSource, load_network
-from .features import ASSETS, ENCODER_PATH, fitting_size
+from ..networks.engine import FileSource, load_network
+from ..networks.features import ENCODER_PATH, fitting_size
+from ..networks.weights import ASSETS
 
 DETECTOR_PATH = ASSETS / "people_detector.onnx"
 FEATURES = ("near", "middle", "far", "fused")  # intermediate outputs of the encoder, with strides 8, 16, 32 and 8
@@ -155,7 +156,7 @@ def _affinity(cell: Float32Array, cells: Float32Array) -> Float32Array:
 
 
 class Segmenter(Protocol):
-    """Follows silhouettes from frame to frame, see `models.video_segmenter`. The caller holds their memories."""
+    """Follows silhouettes from frame to frame, see `networks.video_segmenter`. The caller holds their memories."""
 
     def start(self, points: Float32Array) -> Any:
         """The memory of somebody in the next frame.

@@ -11,7 +11,7 @@ import numpy as np
 from .. import drawing, ops
 from .._core.errors import TemplateError
 from .._core.types import Float32Array, Point, UInt8Array
-from .features import FeatureExtractor
+from ..networks.features import FeatureExtractor
 from .templates import Template, clamped_cosines, saliency_maps, template_of, to_frame
 
 _MIN_SIMILARITY = 0.8  # minimum cosine similarity of a match

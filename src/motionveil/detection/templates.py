@@ -23,7 +23,8 @@ from .._core.atomic_files import locked, write_file
 from .._core.errors import OptionError, TemplateError
 from .._core.types import DeviceFloats, DeviceImage, Float32Array, Part, Point, UInt8Array
 from ..ops import Mask
-from .features import ASSETS, DescriptorGrid, FeatureExtractor
+from ..networks.features import DescriptorGrid, FeatureExtractor
+from ..networks.weights import ASSETS
 
 ATTRIBUTES = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg")  # from the paper
 SIGNS = ("word", "plate")  # see `features.SignsEncoder`

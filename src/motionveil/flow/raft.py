@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 from .. import ops
 from .._core.errors import OptionError
 from .._core.types import DeviceFloats, DeviceImage
-from ..models.engine import InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
-from ..models.weights import WEIGHTS, find_weights, weights_sha256
+from ..networks.engine import InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
+from ..networks.weights import WEIGHTS, find_weights, weights_sha256
 from .motion import FlowEstimator
 
 _MAX_MEMORY = 8e9  # bytes
@@ -17,7 +17,7 @@ _MAX_MEMORY = 8e9  # bytes
 class EncodedFrame(NamedTuple):
     """A frame prepared for RAFT."""
 
-    features: Any  # see `models.raft.Features`
+    features: Any  # see `networks.raft.Features`
     size: tuple[int, int]  # (height, width) in pixels after scaling
     device: ops.Device  # device of the frame and the resulting flow
 
@@ -63,12 +63,12 @@ class RAFTFlow(FlowEstimator):
         name = "raft_sintel" if weights is None else str(weights)
         names = [known.name for known in WEIGHTS.values() if name == known.name or Path(name).name == known.file]
         self.weights = find_weights(names[0], None if name == names[0] else name) if names else Path(name)
-        raft = import_module("motionveil.models.raft")
+        raft = import_module("motionveil.networks.raft")
         self._raft = raft.load_raft(read_checkpoint(self.weights), origin=str(self.weights)).requires_grad_(False)
         digest = self._digest = weights_sha256(self.weights)
 
         def step(name: str, module: Any) -> InferenceNetwork:
-            source = ModuleSource(f"raft-{name}", f"{digest}:{name}", "motionveil.models.raft", lambda shapes: module)
+            source = ModuleSource(f"raft-{name}", f"{digest}:{name}", "motionveil.networks.raft", lambda shapes: module)
             return load_network(source, engine=engine, precision=precision, threads=threads)
 
         self._encode = step("encode", raft.EncodeStep(self._raft))

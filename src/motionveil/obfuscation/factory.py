@@ -16,8 +16,8 @@ from .._core.concurrency import share_of_cores
 from .._core.errors import OptionError, TemplateError
 from .._core.sections import SECTION
 from .._core.types import Part, UInt8Array
-from ..detection.features import FEATURE_EXTRACTORS, FeatureExtractor, PartsEncoder, SignsEncoder, ViTEncoder
-from ..detection.hub_detector import HubDetector, load_segmenter
+from ..networks.features import FEATURE_EXTRACTORS, FeatureExtractor, PartsEncoder, SignsEncoder, ViTEncoder
+from ..networks.hub_detector import HubDetector, load_segmenter
 from ..detection.people import Segmenter
 from ..detection.template_transfer import Found, find_templates, not_found
 from ..detection.templates import GROUPS, SIGNS, Template, TemplateLibrary, built_in_library, default_library
@@ -366,7 +366,7 @@ def choose_region(
         Union(*found) if len(found) > 1 else found[0] if found else None,
         _heads(preset, make_extractor) if where.keeps_people else None,
         detected, on_ground=preset.covers_all, skip=skip, whole=whole, on_doubt=on_doubt,
-        segmenter=networks.segmenter if where.keep or where.keep_people else None,
+        segmenter=detection.people if where.keep or where.keep_people else None,
     )  # fmt: skip
     return region, choice
 

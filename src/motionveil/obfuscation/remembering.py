@@ -8,7 +8,7 @@ from typing import Any, Self, TypeVar
 
 from .. import ops
 from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
-from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
+from ..networks.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware
 from ..flow import FlowEstimator
 from .factory import Frames, Networks
 from .presets import Preset

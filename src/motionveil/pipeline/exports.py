@@ -19,7 +19,7 @@ from .. import drawing, ops
 from .._core.atomic_files import move_into_place, read_small_text, temporary_path
 from .._core.errors import InputError, OptionError, OutputError
 from .._core.types import Clip, DeviceFrames, Float32Array, UInt8Array
-from ..detection.features import FeatureExtractor
+from ..networks.features import FeatureExtractor
 from ..detection.templates import Template, TemplateLibrary, background, matched, saliency_maps
 from ..flow import DISFlow, FlowEstimator, with_motion
 from ..obfuscation.factory import DEFAULT_HIDE, Choice, Networks, build_obfuscator, choose_templates

@@ -16,7 +16,7 @@ from .._core.concurrency import one_ahead
 from .._core.errors import OptionError
 from .._core.sections import SECTION
 from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Part, Person, Point, UInt8Array
-from ..detection.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware, mask_of, pooled
+from ..networks.features import DescriptorGrid, Detailed, FeatureExtractor, Focusing, OrientationAware, mask_of, pooled
 from ..detection.frames import Between, Frame, Positions, groups_of, per_clip, positions, propagated, small_grey
 from ..detection.templates import (
     GROUPS,

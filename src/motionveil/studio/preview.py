@@ -14,7 +14,7 @@ import numpy as np
 from .. import drawing, ops
 from .._core.errors import InputError, OptionError
 from .._core.types import Clip, Float32Array, Point, UInt8Array
-from ..detection.features import Detailed, FeatureExtractor
+from ..networks.features import Detailed, FeatureExtractor
 from ..detection.templates import built_in_library, make_template, saliency_maps
 from ..obfuscation.factory import Networks, assemble
 from ..obfuscation.obfuscators import Explained

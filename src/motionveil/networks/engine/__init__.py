@@ -46,7 +46,7 @@ class ModuleSource:
 
     name: str  # for messages
     digest: str  # hash of the weights and all settings
-    module: str  # the defining Python module, for instance "motionveil.models.vit"
+    module: str  # the defining Python module, for instance "motionveil.networks.vit"
     build: Callable[[Shapes], Any]  # creates the torch module for items of these shapes
     # Returns the pairs of (normalisation, the only linear layer that reads it) that quantisation may balance.
     normalised: Callable[[Any], list[tuple[Any, Any]]] = lambda module: []

@@ -19,7 +19,7 @@ import pytest
 
 from motionveil._core.errors import OutputError, WeightsError
 from motionveil.cli import main
-from motionveil.models.weights import (
+from motionveil.networks.weights import (
     LOCK,
     WEIGHTS,
     Weights,

@@ -15,9 +15,9 @@ from safetensors import SafetensorError
 from .. import ops
 from .._core.errors import DependencyError, OptionError, WeightsError
 from .._core.types import DeviceImage, Float32Array
-from ..models.engine import ModuleSource, load_network
-from ..models.weights import weights_sha256
-from .people import Segmenter, non_maximum_suppression
+from .engine import ModuleSource, load_network
+from .weights import weights_sha256
+from ..detection.people import Segmenter, non_maximum_suppression
 
 FILES = ("config.json", "preprocessor_config.json", "model.safetensors")
 _PACKAGES = "a network of the hub needs torch and transformers; install them with: pip install 'motionveil[hub]'"
@@ -74,7 +74,7 @@ class HubDetector:
         source = ModuleSource(
             f"detector-{folder.name}" if Path(name).is_dir() else name.replace("/", "-"),
             ":".join([*(weights_sha256(folder / file) for file in FILES)]),
-            "motionveil.models.object_detector",
+            "motionveil.networks.object_detector",
             lambda _: _load("object_detector", "ObjectDetector", folder, mean, deviation),
         )
         self._network = load_network(source, engine="openvino", threads=threads)
@@ -119,14 +119,14 @@ class HubDetector:
 
 
 def load_segmenter(name: str, side: int = 512) -> Segmenter:
-    """Load SAM 2 or 2.1, see `models.video_segmenter`. name, errors: see `HubDetector`."""
+    """Load SAM 2 or 2.1, see `networks.video_segmenter`. name, errors: see `HubDetector`."""
     return cast(Segmenter, _load("video_segmenter", "VideoSegmenter", _folder_of(name, "segmenter", FILES[::2]), side))
 
 
 def _load(module: str, kind: str, folder: Path, *options: object) -> Any:
     """Load a network with a class of a module in `models`."""
     try:
-        return getattr(import_module(f"motionveil.models.{module}"), kind)(folder, *options)
+        return getattr(import_module(f"motionveil.networks.{module}"), kind)(folder, *options)
     except ImportError as error:
         details = "" if error.name in ("torch", "transformers") else f" ({' '.join(str(error).split())})"
         raise DependencyError(_PACKAGES + details) from error

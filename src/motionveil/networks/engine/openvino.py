@@ -70,6 +70,7 @@ class OpenVINONetwork:
         if precision in ("auto", "int8"):
             floats = "bf16" if "BF16" in self._core.get_property("CPU", "OPTIMIZATION_CAPABILITIES") else "f32"
         hints: dict[str, Any] = {"INFERENCE_PRECISION_HINT": floats, "PERFORMANCE_HINT": "LATENCY"}
+        hints["ENABLE_CPU_PINNING"] = False  # otherwise several processes crowd onto the first cores
         if self._examples is not None and _saturates():
             hints["LP_TRANSFORMS_MODE"] = "NO"  # floats instead of integers
         if self._is_dynamic:

@@ -20,11 +20,11 @@ from torch import nn
 from motionveil import ops
 from motionveil._core.errors import DependencyError, OptionError, WeightsError
 from motionveil._core.types import Float32Array
-from motionveil.detection.features import ENCODER_PATH, ViTEncoder
-from motionveil.models.engine import ENGINES, FileSource, ModuleSource, load_network, read_checkpoint, read_vector
-from motionveil.models.engine.openvino import import_openvino
-from motionveil.models.engine.quantize import quantised
-from motionveil.models.vit import DescriptorTransformer
+from motionveil.networks.features import ENCODER_PATH, ViTEncoder
+from motionveil.networks.engine import ENGINES, FileSource, ModuleSource, load_network, read_checkpoint, read_vector
+from motionveil.networks.engine.openvino import import_openvino
+from motionveil.networks.engine.quantize import quantised
+from motionveil.networks.vit import DescriptorTransformer
 
 from ..golden.random_vit import NARROW, random_vit
 
@@ -37,7 +37,7 @@ class Built:
     def __init__(self, digest: str) -> None:
         self.count = 0
         self.source = ModuleSource(
-            "narrow", digest, "motionveil.models.vit", self.build, normalised=lambda module: module.normalised()
+            "narrow", digest, "motionveil.networks.vit", self.build, normalised=lambda module: module.normalised()
         )
 
     def build(self, shapes: tuple[tuple[int, ...], ...]) -> nn.Module:
@@ -105,8 +105,8 @@ def test_converted_networks_are_kept(images: Any, monkeypatch: pytest.MonkeyPatc
 
 _WITHOUT_VNNI = """
 import sys, numpy as np
-from motionveil.detection.features import ENCODER_PATH
-from motionveil.models.engine import load_network
+from motionveil.networks.features import ENCODER_PATH
+from motionveil.networks.engine import load_network
 network = load_network(ENCODER_PATH, engine="openvino", precision="f32")
 np.save(sys.argv[2], network(np.load(sys.argv[1]))[1])
 """
@@ -143,7 +143,7 @@ def test_compiled_networks_are_kept(rng: np.random.Generator, monkeypatch: pytes
     expected = run()
     (kept,) = tmp_path.iterdir()
     blob = (kept / "model.blob").read_bytes()
-    monkeypatch.setattr("motionveil.models.engine.openvino._store", lambda *_: pytest.fail("compiled again"))
+    monkeypatch.setattr("motionveil.networks.engine.openvino._store", lambda *_: pytest.fail("compiled again"))
     np.testing.assert_array_equal(run(), expected)
     monkeypatch.undo()
     monkeypatch.setenv("MOTIONVEIL_CACHE", str(tmp_path))
@@ -184,7 +184,7 @@ def test_frames_of_several_shapes_in_eight_bits(
 @pytest.mark.slow
 def test_the_cache_does_not_grow_for_ever(images: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("MOTIONVEIL_CACHE", str(tmp_path))
-    monkeypatch.setattr("motionveil.models.engine.openvino._MAX_BYTES", 25_000_000)  # three of these networks
+    monkeypatch.setattr("motionveil.networks.engine.openvino._MAX_BYTES", 25_000_000)  # three of these networks
 
     def names() -> set[str]:
         return {path.name for path in tmp_path.iterdir()}

@@ -15,10 +15,10 @@ import numpy as np
 from .. import ops
 from .._core.errors import OptionError, WeightsError
 from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
-from ..models.engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
-from ..models.weights import find_weights, weights_sha256
+from . import dinov2
+from .engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
+from .weights import ASSETS, WEIGHTS, find_weights, weights_sha256
 
-ASSETS = Path(__file__).resolve().parents[1] / "assets"
 ENCODER_PATH, SIGNS_PATH = ASSETS / "parts_encoder.onnx", ASSETS / "signs_encoder.onnx"
 MULTIPLE = 32  # the parts encoder halves its input five times
 _STRIDE = 4  # pixels of its input per descriptor
@@ -331,7 +331,8 @@ class ViTEncoder:
 
     Args:
         backbone: A name in `BACKBONES`.
-        weights: A checkpoint file; None to locate it with `find_weights`.
+        weights: A checkpoint file; None to locate it with `find_weights`. The tokens of ``dinov2_vits14`` at its own
+            stride need none, and no torch: that network is embedded.
         layer: 0-based; None for the last.
         facet: ``key``, ``query``, ``value`` or ``token``. Default: key, or token for DINOv2, whose keys hardly differ
             within a frame.
@@ -366,9 +367,36 @@ class ViTEncoder:
     ) -> None:
         if backbone not in BACKBONES:
             raise OptionError(f"unknown backbone {backbone!r}; choose from {', '.join(BACKBONES)}")
+        self.backbone, self.bins, self.placement = backbone, bins, placement
+        is_second = backbone.startswith("dinov2")
+        self.facet = facet or ("token" if is_second else "key")
+        self.short_side = (448 if is_second else 224) if short_side is None else short_side
+        runs_embedded = engine in ("auto", "openvino") and precision != "int8" and stride in (None, dinov2.PATCH)
+        if runs_embedded and (backbone, weights, self.facet, bins) == (dinov2.NAME, None, "token", False):
+            self.layer = dinov2.BLOCKS - 1 if layer is None else layer
+            self.patch, self.stride, self.channels = dinov2.PATCH, dinov2.PATCH, BACKBONES[backbone][1]
+            self.network = dinov2.load_descriptors(self.layer, precision=precision, threads=threads)
+            digest = str(WEIGHTS[backbone].sha256)  # descriptors of the embedded copy match those of the original
+        else:
+            path = find_weights(backbone, weights)
+            calibration = None if examples is None else lambda shapes: [_resized(examples, shapes[0], ops.resize_lanczos)]
+            source, digest = self._source(path, layer, stride), weights_sha256(path)
+            self.network = load_network(source, engine=engine, precision=precision, threads=threads, examples=calibration)
+        if self.short_side < self.patch:
+            raise OptionError(
+                f"a short side of {self.short_side} pixels is smaller than one patch ({self.patch}); choose a "
+                "larger one"
+            )
+        self.fingerprint = f"{backbone}:{digest[:16]}:{self._details}:{self.short_side}"
+
+    @property
+    def _details(self) -> str:
+        return f"{self.layer}:{self.facet}:{self.stride}:{int(self.bins)}"
+
+    def _source(self, path: Path, layer: int | None, stride: int | None) -> ModuleSource:
+        """Read a checkpoint, and complete the settings that depend on its architecture."""
         require_torch()
-        vit = import_module("motionveil.models.vit")
-        path = find_weights(backbone, weights)
+        vit, backbone = import_module("motionveil.networks.vit"), self.backbone
         state = vit.standard_names(read_checkpoint(path))
         try:
             shape = vit.ViTShape.of(state)
@@ -381,40 +409,20 @@ class ViTEncoder:
                 f"{path} holds a network with patches of {shape.patch} pixels and {shape.channels} channels, not "
                 f"{backbone}; choose `features` {' or '.join(matching)}"
             )
-        self.backbone, self.bins, self.placement, self.patch = backbone, bins, placement, int(shape.patch)
-        default = ("token", self.patch, 448) if backbone.startswith("dinov2") else ("key", self.patch // 2, 224)
-        self.layer = shape.depth - 1 if layer is None else layer
-        self.facet = default[0] if facet is None else facet
-        self.stride = default[1] if stride is None else stride
-        self.short_side = default[2] if short_side is None else short_side
+        self.patch, self.layer = int(shape.patch), shape.depth - 1 if layer is None else layer
+        self.stride = self.patch // (1 if backbone.startswith("dinov2") else 2) if stride is None else stride
+        self.channels = shape.channels * (vit.BINS if self.bins else 1)
         vit.check_settings(shape, layer=self.layer, facet=self.facet, stride=self.stride)
-        if self.short_side < self.patch:
-            raise OptionError(
-                f"a short side of {self.short_side} pixels is smaller than one patch ({self.patch}); choose a "
-                "larger one"
-            )
         mean, std = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # ImageNet
         if backbone.startswith("vit_"):
             mean = std = (0.5, 0.5, 0.5)
 
         def build(shapes: tuple[tuple[int, ...], ...]) -> Any:
-            return vit.DescriptorTransformer(
-                state, size=shapes[0][:2], layer=self.layer, facet=self.facet, stride=self.stride, bins=bins,
-                mean=mean, std=std,
-            )  # fmt: skip
+            settings = {name: getattr(self, name) for name in ("layer", "facet", "stride", "bins")}
+            return vit.DescriptorTransformer(state, size=shapes[0][:2], mean=mean, std=std, **settings)
 
-        self.channels: int = shape.channels * (vit.BINS if bins else 1)
-        digest = weights_sha256(path)
-        details = f"{self.layer}:{self.facet}:{self.stride}:{int(bins)}"
-        source = ModuleSource(
-            name=backbone, digest=f"{digest}:{details}:{mean}:{std}",
-            module="motionveil.models.vit", build=build, normalised=lambda module: module.normalised(),
-        )  # fmt: skip
-        self.network: InferenceNetwork = load_network(
-            source, engine=engine, precision=precision, threads=threads,
-            examples=None if examples is None else lambda shapes: [_resized(examples, shapes[0], ops.resize_lanczos)],
-        )  # fmt: skip
-        self.fingerprint = f"{backbone}:{digest[:16]}:{details}:{self.short_side}"
+        digest = f"{weights_sha256(path)}:{self._details}:{mean}:{std}"
+        return ModuleSource(backbone, digest, "motionveil.networks.vit", build, lambda module: module.normalised())
 
     @classmethod
     def of(cls, fingerprint: str, *, threads: int | None = None) -> ViTEncoder:
@@ -427,15 +435,17 @@ class ViTEncoder:
         try:
             backbone, digest, layer, facet, stride, bins, short_side = fingerprint.split(":")
             settings: dict[str, Any] = {"layer": int(layer), "stride": int(stride), "short_side": int(short_side)}
-            installed = weights_sha256(find_weights(backbone))
         except ValueError as error:
             raise OptionError(f"{fingerprint[:60]} is no vision transformer; create the template again") from error
-        if not installed.startswith(digest):
+        is_published = backbone in WEIGHTS and str(WEIGHTS[backbone].sha256).startswith(digest)
+        weights = None if is_published else find_weights(backbone)
+        encoder = cls(backbone, weights=weights, facet=facet, bins=bins == "1", threads=threads, **settings)
+        if encoder.fingerprint != fingerprint:
             raise WeightsError(
                 f"the installed weights {backbone} are not those that the template was made with ({digest}); create it "
                 "again"
             )
-        return cls(backbone, facet=facet, bins=bins == "1", threads=threads, **settings)
+        return encoder
 
     def __repr__(self) -> str:
         return (

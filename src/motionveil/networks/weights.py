@@ -20,6 +20,7 @@ import platformdirs
 from .._core.atomic_files import PendingFile, move_into_place, temporary_path
 from .._core.errors import OutputError, WeightsError
 
+ASSETS = Path(__file__).resolve().parents[1] / "assets"  # the embedded networks
 LOCK = "weights.lock.json"  # file beside the weights, for digests that are not published
 OnProgress = Callable[[int, int | None], None]
 _BLOCK = 1 << 20
@@ -77,7 +78,7 @@ def _read_table(path: Path) -> Iterator[Weights]:
 
 
 WEIGHTS: Mapping[str, Weights] = {
-    weights.name: weights for weights in _read_table(Path(__file__).resolve().parents[1] / "assets" / "weights.toml")
+    weights.name: weights for weights in _read_table(ASSETS / "weights.toml")
 }
 """Weights by name. None are part of the package, and none are downloaded without being requested."""
 

@@ -1,0 +1,202 @@
+"""The stages of the analysis in their order: keyframes, detection, tracking, refinement."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import chain, dropwhile
+from typing import Any
+
+import numpy as np
+
+from .. import ops
+from .._core.concurrency import fork
+from .._core.types import Clip, Float32Array, UInt8Array
+from ..networks.pose import PoseEstimator
+from ..scene.motion import displacements, shift_of
+from ..scene.scene import FRINGE, PERSON, Box, Detection, Keyframe, Mask, Track, union
+from ..scene.storage import Scene
+from .keyframes import Frame, changes, frames_of, places_of, stretches_of, unexplained
+from .landmarks import with_colours, with_keypoints
+from .opinion import Opinion
+from .people import PeopleFinder, joined_at_seam
+from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
+from .things import BoxDetector, ThingFinder, boxes_on_grid
+from .tracking import Tracker
+from .tuning import Tuning
+
+
+@dataclass(frozen=True, eq=False)
+class _Look:
+    """What the networks have seen in a frame. covered: the cells of people."""
+
+    frame: Frame
+    opinion: Opinion | None
+    detections: Sequence[Detection]
+    covered: Mask
+
+
+@dataclass(frozen=True, eq=False)
+class Analyser:
+    """Turns frames into keyframes. Holds networks and settings only, so that it can analyse several videos at once.
+
+    Keyframes and tracks of people do not depend on which things are looked for.
+
+    Attributes:
+        people: Finds people; None if they are not needed.
+        pose: Finds their joints.
+        second: A second detector of people.
+        things: Find everything else.
+        every: The largest distance between keyframes, in frames.
+        wraps: Whether the left and the right edge of the frames meet, as in 360° video.
+    """
+
+    people: PeopleFinder | None
+    pose: PoseEstimator | None = None
+    second: BoxDetector | None = None
+    things: Sequence[ThingFinder] = ()
+    tuning: Tuning = field(default_factory=Tuning)
+    every: int = 1_000
+    wraps: bool = False
+
+    def record(self, clips: Iterable[Clip], scene: Scene) -> Iterator[int]:
+        """Analyse a video into a scene, after the keyframes that it has. Yields the number of frames that are done."""
+        tracker, done = Tracker(self.tuning), -1
+        for keyframe in scene.keyframes():
+            done = tracker(keyframe).index
+        remaining = dropwhile(lambda clip: clip.start + len(clip) <= done, clips)
+        frames = dropwhile(lambda frame: frame.index < done, frames_of(remaining, self.tuning))
+        for keyframes in self._tracked(frames, tracker, done):
+            scene.add(keyframes)
+            yield keyframes[-1].index + 1
+        refine(scene, self.tuning)
+
+    def live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
+        """Yield the refined keyframes of a video that can be read only once, about a second late.
+
+        Pieces of tracks are not joined. tracks: is kept up to date with the people in the last keyframe.
+        """
+        tuning, summaries, count = self.tuning, dict[int, Summary](), 0
+        tracked = chain.from_iterable(self._tracked(frames_of(clips, tuning), Tracker(tuning)))
+        windows, firsts = fork(_with_future(summarise(tracked, summaries), tuning.look_ahead))
+        for window, keyframe in zip(windows, carried((each[0] for each in firsts), summaries, tuning), strict=True):
+            *_, keyframe = carried(reversed([keyframe, *window[1:]]), summaries, tuning, backwards=True)
+            present = {each.track: summaries[each.track] for each in keyframe.detections}
+            for each in present.values():
+                if not each.number and each.label == PERSON and each.is_convincing(tuning):
+                    each.number = count = count + 1
+            for key in [key for key, each in summaries.items() if each.end < keyframe.time - tuning.join_seconds]:
+                if key not in present:
+                    del summaries[key]
+            tracks.clear()
+            tracks.update(tracks_of(summaries, tuning))
+            kept = tuple(each for each in keyframe.detections if not present[each.track].is_furniture(tuning))
+            yield numbered(replace(keyframe, detections=kept), summaries, tuning)
+
+    def _tracked(self, frames: Iterable[Frame], tracker: Tracker, done: int = -1) -> Iterator[list[Keyframe]]:
+        """Yield the keyframes of each stretch of frames. done: the index of a first frame that is a keyframe already."""
+        last: _Look | None = None
+        reference = np.zeros((1, 1), np.uint8)
+        starts = (replace(frame, flow=None) if frame.index == done else frame for frame in frames)
+        for stretch in stretches_of(starts, self.tuning):
+            if last is None or stretch[0].flow is None:
+                last = self._look(stretch[0])
+                reference = last.frame.grey
+                first = Keyframe(last.frame.index, (last.frame.time,), None, last.covered ^ last.covered, (*last.detections,))
+                yield from [[tracker(first)]] if first.index > done else ()
+                continue
+            onwards = displacements(_flows(stretch))[1][0]
+            end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, last.covered.shape))
+            keyframes = []
+            for look in [*self._between(last, stretch, end), end]:
+                steps = [frame for frame in stretch if last.frame.index < frame.index <= look.frame.index]
+                flows, covered = _flows(steps), last.covered | look.covered
+                changed, reference = changes(look.frame.grey, reference, displacements(flows)[0][-1], covered, self.tuning)
+                times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
+                keyframes.append(tracker(Keyframe(look.frame.index, times, flows, changed, (*look.detections,), is_fading)))
+                last = look
+            yield keyframes
+
+    def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
+        """Look at frames between two keyframes, until all are explained. frames: those after the first, with the last."""
+        if len(frames) < 2:
+            return []
+        to_first, to_last = (flows[1:-1] for flows in displacements(_flows(frames)))
+        # A millisecond allows for rounded times.
+        is_long = last.frame.time - first.frame.time > self.tuning.keyframe_seconds + 1e-3 or len(frames) > self.every
+        new = {}
+        for index in [len(frames) // 2 - 1] if is_long else range(len(frames) - 1):
+            sides = (first, to_first[index]), (last, to_last[index])
+            new[index] = unexplained(frames[index], [(a.frame.grey, a.covered, flow) for a, flow in sides], self.tuning)
+        index = max(new, key=lambda index: np.count_nonzero(new[index]))
+        if not is_long and not new[index].any():
+            return []
+        opinion, places, grid = None, places_of(new[index], self.tuning.close_looks), first.covered.shape
+        if first.opinion and last.opinion and new[index].mean() < self.tuning.unexplained_share:
+            opinion = Opinion.between([(first.opinion, to_first[index]), (last.opinion, to_last[index])], new[index])
+        expected = [*_moved(first.detections, -to_first[index], grid), *_moved(last.detections, -to_last[index], grid)]
+        look = self._look(frames[index], opinion, [*expected, *places])
+        return [*self._between(first, frames[: index + 1], look), look, *self._between(look, frames[index + 1 :], last)]
+
+    def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
+        """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
+        image, people = ops.to_host(frame.image), list[Detection]()
+        grid = frame.grey.shape[0], frame.grey.shape[1]
+        if self.people is not None:
+            boxes = [] if self.second is None or opinion else boxes_on_grid(self.second, image)
+            people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
+            people += _overlooked(boxes, union(people, grid))
+            picture = ops.resize_image(image, grid)
+            people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
+            people = [each if self.pose is None else with_keypoints(each, picture, self.pose) for each in people]
+        things = [each for finder in self.things for each in finder(image)]
+        return _Look(frame, opinion, [*people, *things], union(people, grid))
+
+
+def refine(scene: Scene, tuning: Tuning) -> None:
+    """Complete a scene whose keyframes are tracked."""
+    summaries, shots, grid = dict[int, Summary](), list[tuple[float, float]](), (1, 1)
+    for keyframe in summarise(scene.keyframes(), summaries):
+        shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
+        grid = keyframe.grid
+    summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
+    forwards = carried(keyed(scene.keyframes(), summaries), summaries, tuning)
+    backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
+    results: dict[str, Sequence[Any]] = {
+        "tracks": [*tracks_of(summaries, tuning).values()],
+        "doubts": doubts_of(summaries.values(), shots, grid, size, tuning),
+        "shots": [start for start, _ in shots],
+    }
+    scene.finish([forwards, (numbered(each, summaries, tuning) for each in backwards)], results)
+
+
+def _flows(frames: Iterable[Frame]) -> Float32Array:
+    return np.stack([frame.flow for frame in frames if frame.flow is not None])
+
+
+def _moved(detections: Iterable[Detection], flow: Float32Array, grid: tuple[int, ...]) -> list[Box]:
+    """The boxes of people, moved along a flow."""
+    size = grid[0], grid[1]
+    return [each.shifted(*shift_of(each, flow, size)).box for each in detections if each.label == PERSON]
+
+
+def _overlooked(boxes: Iterable[tuple[Box, float]], covered: Mask) -> Iterator[Detection]:
+    """Those whom only the second detector sees. Their boxes are covered, as nothing more is known of them."""
+    for (left, top, right, bottom), score in boxes:
+        if (inside := covered[top:bottom, left:right]).mean() < 0.1:
+            cells: UInt8Array = np.full(inside.shape, FRINGE, np.uint8)
+            yield Detection(left, top, cells, score)
+
+
+def _with_future(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[list[Keyframe]]:
+    """Yield each keyframe in a list with those that follow it within about this time."""
+    waiting = deque[Keyframe]()
+    for keyframe in keyframes:
+        waiting.append(keyframe)
+        while keyframe.time - waiting[0].time >= seconds or len(waiting) > 100:
+            yield [*waiting]
+            waiting.popleft()
+    while waiting:
+        yield [*waiting]
+        waiting.popleft()

@@ -1,0 +1,103 @@
+"""What DINOv2 sees in a frame: bounds on the probability of a person, within which the segmenter draws outlines."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import cv2
+import numpy as np
+
+from .. import ops
+from .._core.types import Float32Array, UInt8Array
+from ..networks.dinov2 import PersonMaps
+from ..scene.motion import Map, sampled, source_points
+from ..scene.scene import FRINGE, HEAD, Box, Mask, slices
+
+_HEAD = 0.4  # probability of all parts of a head together from which a cell is labelled as one of them
+_UPRIGHT = 0.004  # share of a window that is counted as upright people, so that little evidence turns nothing
+
+
+class Opinion(NamedTuple):
+    """Maps (rows, columns) on the grid of the scene.
+
+    Attributes:
+        person: The probability of a person.
+        bound: The most that it can be, given the uncertainty of outlines.
+        parts: The value of the likeliest part, see `Detection.cells`.
+        up: (rows, columns, 2), see `PersonMaps`, weighted by the probability of a person.
+        is_sharp: 1 where a close look has ruled out even small people, else 0.
+    """
+
+    person: Float32Array
+    bound: Float32Array
+    parts: UInt8Array
+    up: Float32Array
+    is_sharp: UInt8Array
+
+    @classmethod
+    def of(cls, maps: PersonMaps, shape: tuple[int, ...]) -> Opinion:
+        """The opinion of one look, on a grid of this shape."""
+        is_head = maps.parts[..., np.array(HEAD) - 1].sum(2, keepdims=True) > _HEAD
+        parts = (1 + (maps.parts + is_head * np.isin(np.arange(1, FRINGE), HEAD)).argmax(2)).astype(np.uint8)
+        bounds = maps.person, ops.dilate(maps.person, 1)
+        fields: Any = (resized(each, shape) for each in (*bounds, parts, maps.up * maps.person[..., None], 0 * parts))
+        return cls(*fields)
+
+    @classmethod
+    def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], unknown: Mask) -> Opinion:
+        """The opinion on a frame, from those on two others with the flow to them. It is open where `unknown`."""
+        points = [source_points(flow, unknown.shape) for _, flow in sides]
+        one, two = (
+            cls(*(sampled(each, at, nearest=True) for each in opinion))  # type: ignore[type-var]
+            for (opinion, _), at in zip(sides, points, strict=True)
+        )
+        is_known = ~ops.dilate_mask(unknown, 6)
+        return cls(
+            np.minimum(one.person, two.person),
+            np.where(is_known, np.maximum(one.bound, two.bound), np.float32(1)),
+            np.where(one.person >= two.person, one.parts, two.parts),
+            (one.up + two.up) / 2,
+            np.maximum(one.is_sharp, two.is_sharp),
+        )
+
+    @property
+    def grid(self) -> tuple[int, int]:
+        return self.person.shape[0], self.person.shape[1]
+
+    def within(self, window: Box) -> Opinion:
+        """Views of the maps in a window."""
+        fields: Any = (each[slices(window)] for each in self)
+        return Opinion(*fields)
+
+    def with_close_look(self, close: Opinion, window: Box, box: Box) -> Opinion:
+        """A copy with the opinion on a window, in a box inside it. Whom the first look saw clearly, it keeps."""
+        fields: Any = (each.copy() for each in self)
+        opinion = Opinion(*fields)
+        old, new = opinion.within(box), [each[slices(box, window)] for each in close]
+        clear = old.person * (old.person >= 0.5)
+        old.person[:], old.bound[:] = np.maximum(clear, new[0]), np.maximum(clear, new[1])
+        old.parts[:], old.is_sharp[:] = new[2], old.person.max() < 0.5
+        return opinion
+
+    def turns(self, window: Box | None = None) -> Float32Array:
+        """The shares (4,) of the people in a window who are turned clockwise by 0 to 3 quarters."""
+        sine, cosine = (self.up if window is None else self.up[slices(window)])[::2, ::2].reshape(-1, 2).T
+        quarters = np.rint(np.arctan2(sine, cosine) / (np.pi / 2)).astype(int) % 4
+        masses = np.bincount(quarters, sine**2 + cosine**2, 4)
+        masses[0] += _UPRIGHT * len(sine)
+        return np.asarray(masses / masses.sum(), np.float32)
+
+    def pieces(self, mask: Mask, least: float) -> list[Box]:
+        """The boxes of the regions with at least this probability that lie mostly inside a mask."""
+        _, numbers, boxes, _ = cv2.connectedComponentsWithStats((self.person >= least).view(np.uint8))
+        inside = np.bincount(np.asarray(numbers).ravel(), mask.ravel()).tolist()
+        pieces = zip(boxes[1:].tolist(), inside[1:], strict=True)
+        return [(x, y, x + width, y + height) for (x, y, width, height, area), free in pieces if free > area / 2]
+
+
+def resized(values: Map, shape: tuple[int, ...]) -> Map:
+    """Resize a map to (rows, columns): linearly, or by nearest neighbour if it holds labels."""
+    method = cv2.INTER_NEAREST_EXACT if values.dtype == np.uint8 else cv2.INTER_LINEAR
+    result: Any = cv2.resize(np.ascontiguousarray(values), (shape[1], shape[0]), interpolation=method)
+    return result  # type: ignore[no-any-return]

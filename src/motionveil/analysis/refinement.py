@@ -1,0 +1,298 @@
+"""Refines tracks with the whole shot known. These functions read keyframes only: no pixels, and no networks.
+
+`summarise` and `resolve` decide who is who; `keyed`, `carried` and `numbered` then sweep over the keyframes, one at a time.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import combinations, pairwise
+
+import numpy as np
+
+from .._core.types import Float32Array
+from ..scene.motion import displacements, shift_of
+from ..scene.scene import (
+    FRINGE,
+    PERSON,
+    Box,
+    Detection,
+    Doubt,
+    Keyframe,
+    Mask,
+    Sighting,
+    Track,
+    intersection,
+    shared_cells,
+    slices,
+    whole,
+)
+from .tracking import similarity
+from .tuning import Tuning
+
+Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
+
+
+@dataclass(eq=False)
+class Summary:
+    """What is known about a track. Its size does not grow with the length of the track, only with its gaps."""
+
+    label: str
+    shot: int  # the index of the first frame of its shot
+    runs: list[Run]
+    best: Sighting
+    last_index: int = -1
+    quality: float = 0.0  # of the best sighting
+    score: float = 0.0  # the highest
+    travel: float = 0.0  # relative to the camera, in its own heights
+    histogram: Float32Array | None = None  # the sum of those of its detections
+    contacts: dict[int, float] = field(default_factory=dict)  # in whom it vanished, by track, and first when
+    number: int = 0  # see `Detection.number`
+
+    @property
+    def start(self) -> float:
+        return self.runs[0][0].time
+
+    @property
+    def end(self) -> float:
+        return self.runs[-1][1].time
+
+    @property
+    def colours(self) -> Float32Array | None:
+        return None if self.histogram is None else np.sqrt(self.histogram / max(float(self.histogram.sum()), 1e-6))
+
+    def is_convincing(self, tuning: Tuning) -> bool:
+        return self.score >= tuning.convincing
+
+    def is_furniture(self, tuning: Tuning) -> bool:
+        """What never moves and never convinces is no person."""
+        seconds = self.end - self.start
+        is_still = seconds >= tuning.still_seconds and self.travel < tuning.still_speed * seconds
+        return self.label == PERSON and is_still and not self.is_convincing(tuning)
+
+
+def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary]) -> Iterator[Keyframe]:
+    """Yield tracked keyframes, each after it was added to the summaries of its tracks."""
+    before, shot = None, 0
+    for keyframe in keyframes:
+        flow = None if keyframe.flows is None else displacements(keyframe.flows)[0][-1]
+        own_flow = None if flow is None else flow - np.median(flow, (0, 1))
+        before, shot = (None, keyframe.index) if flow is None else (before, shot)
+        for each in keyframe.detections:
+            sighting = Sighting(keyframe.time, each.box)
+            summary = summaries.setdefault(each.track, Summary(each.label, shot, [], sighting))
+            continues = before is not None and summary.last_index == before.index
+            summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
+            summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
+            if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
+                summary.best, summary.quality = sighting, float(quality)
+            if own_flow is not None:
+                summary.travel += float(np.hypot(*shift_of(each, own_flow, keyframe.grid))) / max(each.cells.shape)
+            if each.colours is not None:
+                weighted = each.colours**2 * np.float32(quality)
+                summary.histogram = weighted if summary.histogram is None else summary.histogram + weighted
+        for each in before.detections if before else ():
+            if each.track in summaries and summaries[each.track].last_index < keyframe.index:
+                for other in (other for other in keyframe.detections if _hides(other, each)):
+                    summaries[each.track].contacts.setdefault(other.track, keyframe.time)
+        before = keyframe
+        yield keyframe
+
+
+def _hides(detection: Detection, other: Detection) -> bool:
+    """Whether a detection takes up most of the place of another of its kind."""
+    return detection.label == other.label and 2 * shared_cells(detection, other) > np.count_nonzero(other.cells)
+
+
+def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
+    """Drop furniture, join the pieces of each track, and number people in the order of their appearance.
+
+    Returns the remaining summaries by track. Pieces of one track share a summary.
+    """
+    resolved: dict[int, Summary] = {}
+    recent: list[Summary] = []
+    for key, piece in sorted(summaries.items(), key=lambda item: item[1].start):
+        if piece.is_furniture(tuning):
+            continue
+        recent = [each for each in recent if each.shot == piece.shot and piece.start - each.end <= tuning.join_seconds]
+        earlier = [each for each in recent if _continues(each, piece, tuning)]
+        if not earlier:
+            resolved[key] = replace(piece, runs=[*piece.runs], contacts={**piece.contacts})
+            recent.append(resolved[key])
+            continue
+        resolved[key] = track = max(earlier, key=lambda each: similarity(each.colours, piece.colours))
+        assert track.histogram is not None and piece.histogram is not None  # noqa: PT018
+        track.runs, track.contacts = track.runs + piece.runs, piece.contacts | track.contacts
+        track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
+        track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
+    people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
+    for number, person in enumerate(people, 1):
+        person.number = number
+    return resolved
+
+
+def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
+    """Whether a piece begins after a track has ended, near it, and in the same clothes."""
+    if track.histogram is None or piece.histogram is None or piece.start <= track.end:
+        return False
+    last, first = track.runs[-1][1].box, piece.runs[0][0].box
+    height = max(last[3] - last[1], first[3] - first[1])
+    is_near = np.hypot(*(_centre(last) - _centre(first))) <= tuning.join_distance * height
+    return bool(is_near) and similarity(track.colours, piece.colours) >= tuning.same_colours
+
+
+def _centre(box: Box) -> Float32Array:
+    return np.array([box[0] + box[2], box[1] + box[3]], np.float32) / 2
+
+
+def tracks_of(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Track]:
+    """The people among numbered summaries, each with those for whom they may be mistaken."""
+    people = {each.number: each for each in summaries.values() if each.number}
+    colours = {number: each.colours for number, each in people.items()}
+    rivals, lookalikes = {number: dict[int, float]() for number in people}, {number: list[int]() for number in people}
+    for number, person in people.items():
+        for key, time in person.contacts.items():
+            other = summaries[key].number if key in summaries else 0
+            if other not in (0, number) and similarity(colours[number], colours[other]) >= tuning.same_colours:
+                rivals[number][other] = rivals[other][number] = min(time, rivals[number].get(other, time))
+    for one, two in combinations(people.values(), 2):
+        is_apart = one.end < two.start or two.end < one.start
+        if is_apart and similarity(colours[one.number], colours[two.number]) >= tuning.similar_colours:
+            lookalikes[one.number].append(two.number)
+            lookalikes[two.number].append(one.number)
+    return {
+        number: Track(number, each.start, each.end, each.best, rivals[number], tuple(lookalikes[number]))
+        for number, each in people.items()
+    }
+
+
+def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary]) -> Iterator[Keyframe]:
+    """Remove the detections without a summary, and give the pieces of a track the identifier of the first."""
+    first = {summary: key for key, summary in reversed([*summaries.items()])}
+    for keyframe in keyframes:
+        known = (each for each in keyframe.detections if each.track in summaries)
+        yield replace(keyframe, detections=tuple(replace(each, track=first[summaries[each.track]]) for each in known))
+
+
+def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:
+    """Give people their numbers, and mark those who look more like somebody else who is there."""
+    present = [summaries[each.track] for each in keyframe.detections]
+    usual = [each.colours for each in present if each.number]
+    detections = []
+    for each, summary in zip(keyframe.detections, present, strict=True):
+        best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
+        is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
+        detections.append(replace(each, number=summary.number, is_recognised=is_recognised))
+    return replace(keyframe, detections=tuple(detections))
+
+
+@dataclass(frozen=True)
+class _Missing:
+    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells."""
+
+    seen: Detection
+    time: float
+    place: Detection
+    unchanged: Mask
+
+
+def carried(
+    keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tuning: Tuning, *, backwards: bool = False
+) -> Iterator[Keyframe]:
+    """Cover those whom the networks missed, in the keyframes that follow a detection, or that precede it.
+
+    Gaps are interpolated. Otherwise somebody is still there while their place is unchanged. backwards: whether the
+    keyframes come in reverse order.
+    """
+    missing: dict[int, _Missing] = {}
+    before = None
+    for keyframe in keyframes:
+        later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
+        found = [each for each in keyframe.detections if not each.is_assumed]
+        missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
+        assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
+        flow = None
+        if missing and later.flows is not None:
+            to_earlier, to_later = displacements(later.flows)
+            flow = to_earlier[-1] if backwards else to_later[0]
+        for key, last in [*missing.items()]:
+            del missing[key]
+            if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
+                missing[key] = now[0]
+                if key not in assumed or _is_nearer(now[0], keyframe.time, summaries.get(key), tuning):
+                    assumed[key] = replace(now[1], is_assumed=True, colours=None, keypoints=None)
+        missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
+        before = keyframe
+        yield replace(keyframe, detections=(*found, *assumed.values()))
+
+
+def _followed(
+    last: _Missing, keyframe: Keyframe, later: Keyframe, flow: Float32Array, summary: Summary | None, tuning: Tuning
+) -> tuple[_Missing, Detection] | None:
+    """Follow somebody who is missing into a keyframe. Returns what is assumed there too; None if they are gone."""
+    gap = _gap_at(keyframe.time, summary, tuning)
+    if gap is None:
+        place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
+    else:
+        share = (keyframe.time - gap[0].time) / (gap[1].time - gap[0].time)
+        centre = (1 - share) * _centre(gap[0].box) + share * _centre(gap[1].box)
+        place = last.seen.shifted(*(centre - _centre(last.seen.box)))
+    if summary is None or (inside := intersection(place.box, whole(keyframe.grid))) is None:
+        return None
+    changed, cells = np.ones(place.cells.shape, bool), place.cells > 0
+    changed[slices(inside, place.box)] = later.changed[slices(inside)]
+    if len(later.times) == 1 and not later.is_fading and changed[cells].mean() > tuning.abrupt_share:
+        return None  # nothing is carried between unrelated frames
+    now = _Missing(last.seen, last.time, place, last.unchanged & ~changed)
+    is_there = summary.is_convincing(tuning) and now.unchanged[cells].mean() >= tuning.unchanged_share
+    if gap is not None or is_there:
+        return now, place
+    if later.is_fading or abs(keyframe.time - last.time) <= tuning.hold:
+        return now, replace(place, cells=cells * np.uint8(FRINGE))
+    return None
+
+
+def _gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
+    """The sightings before and after a time, if they are close enough to interpolate."""
+    runs = summary.runs if summary else []
+    index = bisect_left(runs, time, key=lambda run: run[0].time)
+    if not 0 < index < len(runs):
+        return None
+    before, after = runs[index - 1][1], runs[index][0]
+    return (before, after) if 0 < after.time - before.time <= tuning.gap_seconds else None
+
+
+def _is_nearer(missing: _Missing, time: float, summary: Summary | None, tuning: Tuning) -> bool:
+    """Whether a time lies in a gap, and nearer to the end of it from which somebody was followed."""
+    gap = _gap_at(time, summary, tuning)
+    return gap is not None and 2 * abs(time - missing.time) < gap[1].time - gap[0].time
+
+
+def doubts_of(
+    summaries: Iterable[Summary],
+    shots: Sequence[tuple[float, float]],
+    grid: tuple[int, int],
+    size: tuple[int, int],
+    tuning: Tuning,
+) -> list[Doubt]:
+    """The moments at which somebody appears or vanishes in the middle of the picture, the largest people first.
+
+    Those who step out from behind somebody else, or behind them, do not count. shots: the first and last time of each.
+    size: the (height, width) of the frames.
+    """
+    people = [each for each in dict.fromkeys(summaries) if each.number]
+    boundaries, scale = {time for shot in shots for time in shot}, np.tile(np.divide(size, grid)[::-1], 2)
+    doubts = []
+    for person in people:
+        pauses = [(one[1], two[0]) for one, two in pairwise(person.runs) if two[0].time - one[1].time > tuning.gap_seconds]
+        events = [(person.runs[0][0], "appears"), *((last, "is missed for a while") for last, _ in pauses)]
+        for (time, box), event in [*events, (person.runs[-1][1], "vanishes")]:
+            is_inside = bool((abs(_centre(box) / grid[::-1] - 0.5) < 0.5 - tuning.border).all())
+            is_behind = event != "appears" and any(0 < at - time <= tuning.gap_seconds for at in person.contacts.values())
+            if (is_inside or event.startswith("is")) and time not in boundaries and not is_behind:
+                left, top, right, bottom = np.rint(box * scale).astype(int).tolist()
+                place = left, top, right - left, bottom - top
+                doubts.append(Doubt(time, place, f"person {person.number} {event}", person.number))
+    return sorted(doubts, key=lambda doubt: -doubt.box[2] * doubt.box[3])

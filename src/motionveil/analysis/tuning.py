@@ -1,0 +1,44 @@
+"""All tuned numbers of keyframes, tracking and refinement."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Tuning:
+    """Times are in seconds, differences in grey levels, and similarities and shares from 0 to 1.
+
+    `python -m benchmarks.rules` switches each rule off, by one of these numbers, and shows what it is good for.
+    """
+
+    # Keyframes
+    keyframe_seconds: float = 0.2  # longest time between keyframes
+    thorough_seconds: float = 0.8  # longest time between looks of DINOv2 and at full resolution
+    unexplained_level: int = 28  # difference from both neighbouring keyframes that makes a frame a keyframe
+    unexplained_share: float = 0.02  # share of a frame that, if unexplained, calls for a thorough look
+    close_looks: int = 3  # most unexplained places in a frame that get a close look, the largest first
+    changed_level: int = 14  # difference by which a place counts as changed
+    fading_level: float = 0.4  # least change from frame to frame in a dissolve, over most of the picture
+    fading_steadiness: float = 0.5  # least correlation of two such changes in a row
+
+    # Tracking
+    confident: float = 0.4  # score of the detections that are matched first
+    least_affinity: float = 0.15  # of a detection with the track that it continues
+    colour_weight: float = 2.0  # exponent of the similarity of colours in the affinity
+    colour_memory: float = 0.85  # weight of the past in the colours of a track
+    patience: float = 1.0  # for which a track waits, and is looked for closely
+
+    # Refinement
+    convincing: float = 0.5  # best score from which a track is a person
+    still_speed: float = 0.02  # own heights per second, relative to the camera, below which a track never moves
+    still_seconds: float = 1.0  # for which it must be seen, to say so
+    join_seconds: float = 4.0  # longest pause between two pieces of one track
+    join_distance: float = 1.0  # between them, in their heights
+    same_colours: float = 0.85  # similarity of two pieces of one track, and of people who cannot be told apart
+    similar_colours: float = 0.7  # similarity of people at different times who may be the same
+    other_colours: float = 0.05  # by which a detection must fit another track better, to be in doubt
+    gap_seconds: float = 1.0  # longest gap in a track that is interpolated
+    unchanged_share: float = 0.5  # of a missed person's place that must be unchanged for them to be still there
+    abrupt_share: float = 0.6  # of their place that, if it changes in a single frame, means that they are gone
+    hold: float = 0.4  # for which a place stays covered before and after a track, even if it changes
+    border: float = 0.12  # of the picture, in which people may come and go without a moment to check
+    look_ahead: float = 1.0  # of sources that can be read only once

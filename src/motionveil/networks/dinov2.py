@@ -1,0 +1,71 @@
+"""The embedded DINOv2-small (Oquab et al., TMLR 2024): descriptors of anything, and a head that recognises people."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from .. import ops
+from .._core.errors import OptionError
+from .._core.types import Float32Array, UInt8Array
+from .engine import FileSource, InferenceNetwork, load_network
+from .weights import ASSETS
+
+NAME, PATCH, BLOCKS = "dinov2_vits14", 14, 12
+TRUNK_PATH, HEAD_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.onnx"
+PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trunk that the head reads
+
+
+class PersonMaps(NamedTuple):
+    """What DINOv2 sees in an image, on a grid (h, w) that spans it. All are float32.
+
+    Attributes:
+        person: (h, w), the probability that a cell shows a person.
+        parts: (h, w, 10), the probability of each of `BODY_PARTS`, given that it does.
+        up: (h, w, 2), the sine and cosine of the angle by which that person is turned clockwise; shorter if uncertain.
+    """
+
+    person: Float32Array
+    parts: Float32Array
+    up: Float32Array
+
+
+class PersonClassifier:
+    """Tells people from things, in any pose and orientation. threads: see `load_network`."""
+
+    def __init__(self, *, threads: int | None = None) -> None:
+        self._trunk = load_network(FileSource.read(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True), threads=threads)
+        self._head = load_network(FileSource.read(HEAD_PATH, dynamic=True), threads=threads)
+
+    def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
+        """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
+        scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5
+        rows, columns = (int(np.clip(round(side * scale), 2, patches // 2)) for side in image.shape[:2])
+        tokens = self._trunk(ops.resize_image(image, (rows * PATCH, columns * PATCH))[None])
+        logits, up = (ops.to_host(each)[0] for each in self._head(*tokens))
+        odds = np.exp(logits.clip(-30, 30))
+        parts = odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True)
+        return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, ops.resize_map(up, (len(odds), odds.shape[1])))
+
+
+class _Descriptors:
+    """The tokens of one block, scaled to unit length."""
+
+    def __init__(self, network: InferenceNetwork) -> None:
+        self._network, self.engine, self.device, self.digest = network, network.engine, network.device, network.digest
+
+    def __call__(self, *inputs: Any) -> tuple[Any, ...]:
+        (tokens,) = self._network(*inputs)
+        return (tokens / ((tokens**2).sum(-1) ** 0.5)[..., None],)
+
+
+def load_descriptors(layer: int, *, precision: str = "auto", threads: int | None = None) -> InferenceNetwork:
+    """The network from images (T, H, W, 3) uint8 RGB to unit descriptors (T, H // 14, W // 14, 384) of a layer.
+
+    Raises OptionError for a layer outside 0 to 11. For the other arguments, see `load_network`.
+    """
+    if not 0 <= layer < BLOCKS:
+        raise OptionError(f"this network has layers 0 to {BLOCKS - 1}, not {layer}")
+    source = FileSource.read(TRUNK_PATH, (f"tokens_{layer}",), dynamic=True)
+    return _Descriptors(load_network(source, precision=precision, threads=threads))

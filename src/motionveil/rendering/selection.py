@@ -1,0 +1,333 @@
+"""What to hide, and the opacity that follows from it in each frame."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import chain, dropwhile
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from .. import ops
+from .._core.concurrency import fork
+from .._core.errors import InputError, OptionError
+from .._core.types import BODY_PARTS, Clip, DeviceFloats, Part, Region, Silhouette, UInt8Array
+from ..scene.scene import FRINGE, OBJECT, PERSON, SIGNS, Keyframe, Mask, Track, slices
+from .areas import Shape, record_of, shape_of
+from .cover import SceneFrame, Subject, at_full_size, cells_of, scene_frames
+from .mask_video import MaskVideo
+
+Keyframes = Callable[[Iterable[Clip]], Iterator[Keyframe]]
+"""Yields the keyframes of the video that clips come from, beginning at or before the first of them."""
+
+_ALL = range(1, FRINGE + 1)
+_PARTS = np.array([0, Part.HAIR, *[Part.FACE] * 4, Part.HAND, Part.ARM, Part.TORSO, Part.LEG, Part.FACE], np.uint8)
+_TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by which a frame may come after a pick
+_AREAS, _PICKS = ("areas", "only_in", "except_areas"), ("keep", "leave_out")
+
+
+class Pick(NamedTuple):
+    """A person or object selected by a point (x, y) in pixels of the frame as it is read, at a time in seconds.
+
+    end: time until which the selection applies; None for the end of the video.
+    """
+
+    x: float
+    y: float
+    time: float = 0.0
+    end: float | None = None
+
+    @property
+    def place(self) -> str:
+        """The point and time as text, for messages."""
+        return f"{self.x:g},{self.y:g} at {self.time:.2f} s"
+
+
+@dataclass(frozen=True)
+class Where:
+    """What to hide. Attributes apply in this order.
+
+    Attributes:
+        hide: Names of templates and groups; may be empty.
+        areas: Shapes to hide as well.
+        masks: Masks to hide as well, read by `MaskVideo`.
+        objects: Objects to hide as well, by names that the preset's `detector` knows, such as ``("car", "tv")``.
+        whole_frame: Hide everything.
+        inverse: Hide everything except the above instead.
+        only_in: Hide nothing outside these shapes.
+        except_areas: Shapes that are never hidden.
+        except_masks: Masks that are never hidden.
+        keep: People who stay visible from the time of the pick on, while they cannot be mistaken for others.
+        keep_people: The same by number, see `Track`.
+        only_people: Hide only the people with these numbers, and those who may be mistaken for them.
+        leave_out: False detections, which stay visible from the time of the pick on.
+        strength: A factor on the opacity, for research. Below 1, the original shows through, which protects nobody.
+
+    Raises:
+        OptionError: If nothing would be hidden, or a time or the strength is invalid.
+
+    Example:
+        ```
+        Where(hide=("head",), areas=(Rectangle(0, 0, "25%", 80),))
+        ```
+    """
+
+    hide: str | Sequence[str] = ("person",)
+    areas: tuple[Shape, ...] = ()
+    masks: tuple[str | Path, ...] = ()
+    objects: tuple[str, ...] = ()
+    whole_frame: bool = False
+    inverse: bool = False
+    only_in: tuple[Shape, ...] = ()
+    except_areas: tuple[Shape, ...] = ()
+    except_masks: tuple[str | Path, ...] = ()
+    keep: tuple[Pick, ...] = ()
+    keep_people: tuple[int, ...] = ()
+    only_people: tuple[int, ...] = ()
+    leave_out: tuple[Pick, ...] = ()
+    strength: float = 1.0
+
+    def __post_init__(self) -> None:
+        if isinstance(self.objects, str):
+            raise OptionError(f"objects are a tuple of names, such as ({self.objects!r},)")
+        if not (self.hide or self.areas or self.masks or self.objects or self.whole_frame):
+            raise OptionError(
+                "nothing would be hidden; give `hide`, `areas`, `masks`, `objects` or `whole_frame`"
+                + (" instead of `inverse`" if self.inverse else "")
+            )
+        if self.whole_frame and self.inverse:
+            raise OptionError("the inverse of the whole frame hides nothing; omit `inverse` or `whole_frame`")
+        if not 0 < self.strength <= 1:
+            raise OptionError(f"the strength must be above 0 and at most 1, not {self.strength:g}")
+        for pick in (*self.keep, *self.leave_out):
+            if pick.time < 0:
+                raise OptionError(f"the time of a person must be at least 0 seconds, not {pick.time:g}")
+            if pick.end is not None and pick.end <= pick.time:
+                raise OptionError(f"the end ({pick.end:g} s) must come after the time of the selection ({pick.time:g} s)")
+
+    @property
+    def needs_templates(self) -> bool:
+        """Whether the names in `hide` are needed."""
+        return bool(self.hide) and not self.whole_frame
+
+    @property
+    def keeps_people(self) -> bool:
+        """Whether some people stay visible."""
+        return bool(self.keep or self.keep_people or self.only_people)
+
+    @property
+    def all_masks(self) -> tuple[str | Path, ...]:
+        """All mask files and folders."""
+        return self.masks + self.except_masks
+
+    def as_record(self) -> dict[str, Any]:
+        """A JSON-serialisable description; masks without their folders."""
+        record = {key: list(value) if isinstance(value, tuple) else value for key, value in vars(self).items()}
+        record |= {key: [record_of(shape) for shape in record[key]] for key in _AREAS}
+        record |= {key: [Path(path).name for path in record[key]] for key in ("masks", "except_masks")}
+        return record | {key: [list(pick) for pick in record[key]] for key in _PICKS}
+
+    @classmethod
+    def from_record(cls, record: Mapping[str, Any]) -> Where:
+        """The inverse of `as_record`; masks are looked up in the working directory. Raises OptionError if invalid."""
+        try:
+            given: dict[str, Any] = {key: tuple(v) if isinstance(v, list) else v for key, v in record.items()}
+            given |= {key: tuple(shape_of(shape) for shape in record[key]) for key in _AREAS}
+            given |= {key: tuple(Pick(*pick) for pick in record[key]) for key in _PICKS}
+            return cls(**given)
+        except (TypeError, KeyError, ValueError) as error:
+            raise OptionError(f"invalid region for this version of motionveil ({error})") from error
+
+
+@dataclass(frozen=True, eq=False)
+class Selection:
+    """The region that a `Where` describes.
+
+    Attributes:
+        where: What to hide.
+        sources: Where people and things are, see `Keyframes`.
+        tracks: The people of these sources, by number.
+        labels: What to hide of them: names of `BODY_PARTS`, and labels of things.
+        margin: Around them, as a fraction of the frame's short side.
+        saliency: A further region, for the published method.
+        on_ground: Whether whole frames are replaced, and the selection is only the figure in them, see `Clip.what`.
+        skip: See `MaskVideo`, also for `whole`.
+    """
+
+    where: Where
+    sources: Sequence[Keyframes] = ()
+    tracks: Mapping[int, Track] | None = None
+    labels: Collection[str] = ()
+    margin: float = 0.0
+    saliency: Region | None = None
+    on_ground: bool = False
+    skip: int = 0
+    whole: bool = True
+
+    def __repr__(self) -> str:
+        return f"Selection({', '.join([*self.labels, *map(repr, filter(None, [self.saliency]))])})"
+
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+        """Opacity (T, H, W) of each clip."""
+        return (clip.opacity for clip in self.covered(clips) if clip.opacity is not None)
+
+    def covered(self, clips: Iterable[Clip]) -> Iterator[Clip]:
+        """Set `opacity`, `what` and `people` of clips. Those without flow get that of the scene."""
+        where, masked = self.where, partial(MaskVideo, skip=self.skip, whole=self.whole)
+        groups: list[list[Region]] = [
+            [*filter(None, [self.saliency]), *where.areas, *map(masked, where.masks)],
+            [*where.only_in],
+            [*where.except_areas, *map(masked, where.except_masks)],
+        ]
+        own, *copies = fork(clips, 1 + len(self.sources) + sum(map(len, groups)))
+        frames = [scene_frames(source(copies.pop())) for source in self.sources]
+        streams = [[region.stream(copies.pop()) for region in group] for group in groups]
+        choice = _Choice(where, self.tracks or {}, self.sources)
+        for clip in own:
+            hidden, inside, spared = ([next(stream) for stream in group] for group in streams)
+            if frames:
+                found = [_merged([_frame_at(each, float(time)) for each in frames]) for time in clip.pts]
+                clip, kept = self._with_subjects(clip, found, choice)
+                spared += kept
+            yield self._combined(clip, hidden, inside, spared)
+        for stream in chain(*streams):  # they check their times and lengths at the end
+            next(stream, None)
+        choice.check()
+
+    def _with_subjects(
+        self, clip: Clip, frames: Sequence[SceneFrame], choice: _Choice
+    ) -> tuple[Clip, list[DeviceFloats]]:
+        """Cover people and things in a clip. Returns it with the opacity of those who are kept, if there are any."""
+        size, device = (clip.frames.shape[1], clip.frames.shape[2]), ops.device_of(clip.frames)
+        covered, kept, what, people = zip(*(self._cells(frame, choice, size) for frame in frames), strict=True)
+
+        def full(masks: Sequence[Mask]) -> DeviceFloats:
+            return ops.to_device(ops.stack([at_full_size(mask, size) for mask in masks]), device)
+
+        flows = clip.flow_to_previous or tuple(frame.flow for frame in frames)
+        clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
+        return clip, [1 - full([~mask for mask in kept])] if self.where.keeps_people else []
+
+    def _cells(
+        self, frame: SceneFrame, choice: _Choice, size: tuple[int, int]
+    ) -> tuple[Mask, Mask, UInt8Array, tuple[Silhouette, ...]]:
+        """The covered and the kept cells of a frame, its `Clip.what`, and the people to draw."""
+        hidden, shown = choice.split(frame, size)
+        grid, margin = frame.grid, self.margin * min(frame.grid)
+        people = [each for each in hidden if each.views[0].label == PERSON]
+        parts = [value for value, name in enumerate(BODY_PARTS, 1) if name in self.labels]
+        covered = cells_of(_views(people), grid, _ALL if len(parts) == len(BODY_PARTS) else parts, margin)
+        kept = cells_of(_views(shown), grid, _ALL[:-1]) & ~cells_of(_views(people), grid, _ALL) if shown else covered ^ covered
+        what = np.zeros(grid, np.uint8)
+        silhouettes = [found for each in people if parts and (found := each.silhouette(grid)) is not None]
+        table = np.where(np.isin(np.arange(len(_PARTS)), parts), _PARTS, 0).astype(np.uint8)
+        for each in silhouettes:
+            np.copyto(what[slices(each.box)], table[each.parts], where=each.shares > 0.5)
+        for thing in (each for each in hidden if each.views[0].label in self.labels):
+            label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, margin / 2)
+            what[cells & (what == 0)] = Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
+            covered, kept = covered | cells, kept & ~cells
+        return covered, kept, what, tuple(each for each in silhouettes if each.number)
+
+    def _combined(
+        self, clip: Clip, hidden: Sequence[DeviceFloats], inside: Sequence[DeviceFloats], spared: Sequence[DeviceFloats]
+    ) -> Clip:
+        """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
+        where, nothing = self.where, ops.zeros(clip.frames.shape[:3], device=ops.device_of(clip.frames))
+        opacity = ops.greatest([*hidden, nothing if clip.opacity is None else clip.opacity])
+        opacity = nothing + 1 if where.whole_frame else 1 - opacity if where.inverse else opacity
+        if self.on_ground:
+            is_plain = clip.what is None or where.inverse
+            others = opacity if is_plain else ops.greatest([nothing, *hidden])
+            what = tuple(_figure(each, None if is_plain else (clip.what or ())[index]) for index, each in enumerate(others))
+            clip, opacity = replace(clip, what=what), nothing + 1
+        if inside:
+            opacity = 1 - ops.greatest([1 - opacity, 1 - ops.greatest(inside)])
+        if spared:
+            opacity = opacity * (1 - ops.greatest(spared))
+        return replace(clip, opacity=opacity if where.strength == 1 else opacity * np.float32(where.strength))
+
+
+def _views(subjects: Iterable[Subject]) -> Iterator[Any]:
+    return (view for subject in subjects for view in subject.views)
+
+
+def _figure(opacity: DeviceFloats, what: UInt8Array | None) -> UInt8Array:
+    """An entry of `Clip.what` in which all that has an opacity (H, W) of at least 0.5 has a label."""
+    labels = 0 if what is None else ops.resize_labels(what, (opacity.shape[0], opacity.shape[1]))
+    return np.where(labels, labels, (ops.to_host(opacity) >= 0.5) * Part.OTHER).astype(np.uint8)
+
+
+def _frame_at(frames: Iterator[SceneFrame], time: float) -> SceneFrame:
+    frame = next(dropwhile(lambda each: each.time < time - _TOLERANCE, frames), None)
+    if frame is None or frame.time > time + _TOLERANCE:
+        raise InputError(f"the scene has no frame at {time:.3f} s; analyse the same part of the video, or all of it")
+    return frame
+
+
+def _merged(frames: Sequence[SceneFrame]) -> SceneFrame:
+    return replace(frames[0], subjects=[subject for frame in frames for subject in frame.subjects])
+
+
+class _Choice:
+    """Decides who stays visible in the frames of one video."""
+
+    def __init__(self, where: Where, tracks: Mapping[int, Track], sources: Sequence[Keyframes]) -> None:
+        self._where, self._tracks = where, tracks
+        self._picked: dict[Pick, Subject] = {}
+
+    def split(self, frame: SceneFrame, size: tuple[int, int]) -> tuple[list[Subject], list[Subject]]:
+        """The subjects of a frame of (height, width) that are hidden, and the people who are kept."""
+        kept = {*self._where.keep_people, *(each.views[0].number for each in self._active(self._where.keep, frame, size))}
+        false = {(each.views[0].label, each.views[0].track) for each in self._active(self._where.leave_out, frame, size)}
+        hidden, shown = list[Subject](), list[Subject]()
+        for subject in frame.subjects:
+            is_recognised = all(view.is_recognised for view in subject.views)
+            if (subject.views[0].label, subject.views[0].track) not in false or not is_recognised:
+                is_shown = is_recognised and self._may_be_visible(subject.views[0].number, kept, frame.time)
+                (shown if is_shown else hidden).append(subject)
+        return hidden, shown
+
+    def check(self) -> None:
+        """Raise OptionError if the video ended before the time of a pick."""
+        for pick in self._where.keep:
+            if pick not in self._picked:
+                raise OptionError(f"the video ends before {pick.time:g} s; choose a time within it")
+
+    def _may_be_visible(self, number: int, kept: Collection[int], time: float) -> bool:
+        """Whether somebody is certainly one of those who are kept, or certainly none of `only_people`."""
+        track = self._tracks.get(number)
+        if track is None:
+            return False
+        possible = {number, *(rival for rival, since in track.rivals.items() if since <= time)}
+        only = self._where.only_people
+        return possible <= {*kept} or (bool(only) and {*possible, *track.lookalikes}.isdisjoint(only))
+
+    def _active(self, picks: Sequence[Pick], frame: SceneFrame, size: tuple[int, int]) -> Iterator[Subject]:
+        for pick in picks:
+            if pick not in self._picked and pick.time <= frame.time + _TOLERANCE:
+                self._picked[pick] = subject_at(pick, frame, size)
+            if pick in self._picked and (pick.end is None or frame.time < pick.end):
+                yield self._picked[pick]
+
+
+def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, int]) -> Subject:
+    """The person or thing at a point of a frame of (height, width). Raises OptionError if there is none."""
+    if 0 < pick.time < frame.time - _LATE:
+        raise OptionError(
+            f"{pick.time:g} s is before the start of the processed part at {frame.time:g} s; choose a time within it"
+        )
+    if not (0 <= pick.x < size[1] and 0 <= pick.y < size[0]):
+        raise OptionError(f"the point {pick.x:g},{pick.y:g} is outside the {size[1]}x{size[0]} frame")
+    column, row = int(pick.x * frame.grid[1] / size[1]), int(pick.y * frame.grid[0] / size[0])
+    cells = {each: int(each.views[0].within((column, row, column + 1, row + 1))[0, 0]) for each in frame.subjects}
+    found = sorted((each for each in cells if cells[each]), key=lambda each: cells[each] == FRINGE)
+    if not found:
+        raise OptionError(
+            f"nobody was found at {pick.place}; choose a point in the middle of a person, in a frame where the "
+            "`preview` shows that they are found"
+        )
+    return found[0]

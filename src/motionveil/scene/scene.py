@@ -1,0 +1,200 @@
+"""The contents of a scene.
+
+Masks, boxes and keypoints lie on one grid of cells that spans the frame, see `grid_of`, so that a scene fits its video
+at any size. Times are seconds on the video's clock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from .._core.types import BODY_PARTS, Float32Array, UInt8Array
+
+PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
+"""Labels: of people, the prefix for the classes of an object detector, and of text."""
+FRINGE = len(BODY_PARTS) + 1
+"""Among the cells of a detection: one that may belong to it. It is covered, but not drawn, and never left visible."""
+HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
+"""The values of the cells of a head."""
+_GRID_SIDE = 360
+
+Box = tuple[int, int, int, int]  # left, top, right and bottom; the last two are exclusive
+Mask = npt.NDArray[np.bool_]
+
+
+def grid_of(height: int, width: int) -> tuple[int, int]:
+    """The (rows, columns) of the grid for frames of this size: their pixels, up to a short side of 360."""
+    scale = min(1.0, _GRID_SIDE / min(height, width), 4 * _GRID_SIDE / max(height, width))
+    return max(1, round(height * scale)), max(1, round(width * scale))
+
+
+@dataclass(frozen=True, eq=False)
+class Detection:
+    """A person or a thing in a keyframe.
+
+    Attributes:
+        left: The column of the first of `cells`.
+        top: Its row.
+        cells: (h, w) uint8: 0 outside; 1 to 10, one of `BODY_PARTS`, or 1 on a thing; or `FRINGE`.
+        score: Confidence, from 0 to 1.
+        label: `PERSON`, or the name of a template or of an object.
+        track: Identifies its track, from 1.
+        number: That of the person, see `Track`; 0 for things, and for what is probably nobody.
+        colours: (1024,) float32, the root of a colour histogram, so that a dot product is a similarity from 0 to 1.
+        keypoints: (22, 3) float32: x, y and visibility of the joints 11 to 32 of BlazePose, from shoulders to toes.
+        is_assumed: Whether it was carried over from another keyframe, because the networks missed it in this one.
+        is_recognised: Whether its colours fit its own track at least as well as any other.
+    """
+
+    left: int
+    top: int
+    cells: UInt8Array = field(repr=False)
+    score: float
+    label: str = PERSON
+    track: int = 0
+    number: int = 0
+    colours: Float32Array | None = field(default=None, repr=False)
+    keypoints: Float32Array | None = field(default=None, repr=False)
+    is_assumed: bool = False
+    is_recognised: bool = True
+
+    @property
+    def box(self) -> Box:
+        return self.left, self.top, self.left + self.cells.shape[1], self.top + self.cells.shape[0]
+
+    @property
+    def silhouette(self) -> Mask:
+        """(h, w), its cells without the fringe."""
+        return np.asarray((self.cells > 0) & (self.cells != FRINGE))
+
+    def within(self, box: Box) -> UInt8Array:
+        """Its cells inside any box; 0 where it has none."""
+        cells = np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
+        if (shared := intersection(box, self.box)) is not None:
+            cells[slices(shared, box)] = self.cells[slices(shared, self.box)]
+        return cells
+
+    def shifted(self, x: float, y: float) -> Detection:
+        """A copy that is moved by whole cells, without keypoints."""
+        return replace(self, left=self.left + round(x), top=self.top + round(y), keypoints=None)
+
+
+@dataclass(frozen=True, eq=False)
+class Keyframe:
+    """A frame that networks have looked at, with the motion of the frames that lead up to it.
+
+    Attributes:
+        index: The number of the frame, from 0.
+        times: Those of the frames after the previous keyframe, up to and including this one.
+        flows: For each of them, the flow to the frame before: (n, h, w, 2) float32, in cells of its own coarse grid.
+            None if a shot begins with this keyframe.
+        changed: (rows, columns), where the picture has changed since the previous keyframe, apart from camera motion.
+        detections: Who and what is in it.
+        is_fading: Whether one picture dissolves into another in these frames.
+    """
+
+    index: int
+    times: tuple[float, ...]
+    flows: Float32Array | None = field(repr=False)
+    changed: Mask = field(repr=False)
+    detections: tuple[Detection, ...] = ()
+    is_fading: bool = False
+
+    @property
+    def time(self) -> float:
+        return self.times[-1]
+
+    @property
+    def grid(self) -> tuple[int, int]:
+        return self.changed.shape[0], self.changed.shape[1]
+
+
+class Sighting(NamedTuple):
+    """When and where somebody is seen."""
+
+    time: float
+    box: Box
+
+
+@dataclass(frozen=True)
+class Track:
+    """A person in a shot.
+
+    Attributes:
+        number: From 1, in the order of appearance.
+        start: The time at which they are first seen.
+        end: The time at which they are last seen.
+        best: Their largest, clearest view.
+        rivals: Numbers of people in similar clothes with whom they may have been exchanged, and from which time on.
+        lookalikes: Numbers of people who are seen at other times, and may be the same person.
+    """
+
+    number: int
+    start: float
+    end: float
+    best: Sighting
+    rivals: Mapping[int, float] = field(default_factory=dict)
+    lookalikes: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True)
+class Doubt:
+    """A moment to check, because somebody may be visible near it.
+
+    Attributes:
+        time: Seconds on the source's clock.
+        box: (left, top, width, height) in pixels of the frame.
+        message: What happens, such as "person 2 vanishes".
+        number: The person concerned, if any.
+    """
+
+    time: float
+    box: tuple[int, int, int, int]
+    message: str = ""
+    number: int | None = None
+
+
+def intersection(box: Box, other: Box) -> Box | None:
+    """The box that two boxes share; None if there is none."""
+    shared = max(box[0], other[0]), max(box[1], other[1]), min(box[2], other[2]), min(box[3], other[3])
+    return shared if shared[0] < shared[2] and shared[1] < shared[3] else None
+
+
+def slices(box: Box, origin: Box = (0, 0, 0, 0)) -> tuple[slice, slice]:
+    """The index of a box in an array that begins at the top left corner of `origin`."""
+    return np.s_[box[1] - origin[1] : box[3] - origin[1], box[0] - origin[0] : box[2] - origin[0]]
+
+
+def whole(grid: tuple[int, ...]) -> Box:
+    """The box of a whole grid of (rows, columns)."""
+    return 0, 0, grid[1], grid[0]
+
+
+def shared_cells(detection: Detection, other: Detection) -> int:
+    """The number of cells that two detections have in common."""
+    if (box := intersection(detection.box, other.box)) is None:
+        return 0
+    return int(np.logical_and(*(each.cells[slices(box, each.box)] for each in (detection, other))).sum())
+
+
+def cropped(cells: UInt8Array, origin: Box, score: float, label: str = PERSON) -> Detection | None:
+    """The detection of the cells (h, w) in the box `origin`, without empty rows and columns; None if all are 0."""
+    rows, columns = np.flatnonzero(cells.any(1)), np.flatnonzero(cells.any(0))
+    if not len(rows):
+        return None
+    inside = cells[rows[0] : rows[-1] + 1, columns[0] : columns[-1] + 1].copy()
+    return Detection(origin[0] + int(columns[0]), origin[1] + int(rows[0]), inside, score, label)
+
+
+def union(detections: Iterable[Detection], grid: tuple[int, int]) -> Mask:
+    """(rows, columns), the cells of all detections."""
+    mask = np.zeros(grid, bool)
+    for each in detections:
+        if (box := intersection(each.box, whole(grid))) is not None:
+            mask[slices(box)] |= each.cells[slices(box, each.box)] > 0
+    return mask

@@ -1,0 +1,267 @@
+"""The file of a scene: an SQLite database with a description, and one compressed row for each keyframe.
+
+Rows hold JSON and arrays in the format safetensors, so that nothing in a file is ever executed.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import sqlite3
+import threading
+import weakref
+import zlib
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, field
+from math import inf
+from pathlib import Path
+from typing import Any, Self
+
+import numpy as np
+from safetensors import SafetensorError
+from safetensors.numpy import load, save
+
+from .._core.errors import InputError, OutputError
+from .motion import FLOW_STEPS
+from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track
+
+VERSION = 1
+_APPLICATION = 0x4D56534E  # marks the database as a scene
+_TABLES = (
+    "CREATE TABLE keyframes (frame INTEGER PRIMARY KEY, time REAL NOT NULL, data BLOB NOT NULL)",
+    "CREATE TABLE records (name TEXT, value TEXT NOT NULL)",
+    "CREATE INDEX times ON keyframes (time)",
+)
+_MAX_ROW = 200_000_000  # bytes of a keyframe after decompression
+_DAMAGE = (sqlite3.Error, zlib.error, SafetensorError, ValueError, LookupError, TypeError, RecursionError)
+_PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised")
+
+
+@dataclass(frozen=True)
+class Description:
+    """What a scene was made from.
+
+    Attributes:
+        film: The sha256 of the video; None if it has none, as a camera.
+        width: Of the frames that were analysed, in pixels.
+        height: The same.
+        labels: What was looked for, see `Detection.label`.
+        settings: All else that determines the result, as JSON-serialisable data.
+    """
+
+    film: str | None
+    width: int
+    height: int
+    labels: Sequence[str]
+    settings: Mapping[str, Any] = field(default_factory=dict)
+
+
+class Scene:
+    """Who and what is in a video, by keyframe. Keyframes stay on disk. A context manager that closes the file.
+
+    A scene is personal data: it holds silhouettes, joints, motion and the colours of clothes, but no pixels.
+
+    Attributes:
+        description: What it was made from.
+        tracks: The people, by number.
+        doubts: The moments to check, the most important first.
+        shots: The times at which shots begin, in seconds.
+
+    Example:
+        ```
+        with analyse("film.mp4") as scene:
+            times = {number: (track.start, track.end) for number, track in scene.tracks.items()}
+        ```
+    """
+
+    def __init__(self, database: sqlite3.Connection, name: str, description: Description) -> None:
+        self._database, self.name, self.description = database, name, description
+        self._lock = threading.RLock()
+        weakref.finalize(self, database.close)
+        self.tracks: Mapping[int, Track] = {}
+        self.doubts: Sequence[Doubt] = ()
+        self.shots: Sequence[float] = ()
+
+    @classmethod
+    def open(cls, path: str | Path) -> Self:
+        """Open a complete scene to read. Raises InputError if it is missing, damaged, or of another version."""
+        path = Path(path)
+        if not path.is_file():
+            raise InputError(f"there is no scene {path}; create it with: motionveil analyse FILM -o {path}")
+        with _reading(str(path)):
+            address = f"{path.resolve().as_uri()}?mode=ro&immutable=1"
+            scene = cls._read(sqlite3.connect(address, uri=True, check_same_thread=False), str(path))
+            if scene._record("sha256") != scene._digest():
+                raise ValueError
+            scene._load_results(scene._record("results"))
+        return scene
+
+    @classmethod
+    def begin(cls, description: Description, path: Path | None = None) -> Self:
+        """Begin a scene, or continue an unfinished one with the same description. Raises OutputError.
+
+        path: the file, readable by its owner only. None: a temporary file without a name, which no crash leaves behind.
+        """
+        name = "the temporary scene" if path is None else str(path)
+        with _writing(name):
+            if path is not None and (unfinished := cls._unfinished(description, path)) is not None:
+                return unfinished
+            if path is not None:
+                path.unlink(missing_ok=True)
+                os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600))
+            scene = cls(sqlite3.connect(path or "", check_same_thread=False), name, description)
+            marks = f"PRAGMA application_id = {_APPLICATION}", f"PRAGMA user_version = {VERSION}"
+            scene._database.executescript(";".join([*marks, *_TABLES]))
+            with scene._database:
+                scene._write_record("description", asdict(description))
+        return scene
+
+    @classmethod
+    def _unfinished(cls, description: Description, path: Path) -> Self | None:
+        if not path.is_file() or path.is_symlink() or description.film is None:
+            return None
+        try:
+            scene = cls._read(sqlite3.connect(path, check_same_thread=False), str(path))
+            is_same = scene._record("description") == json.loads(json.dumps(asdict(description)))
+            if is_same and scene._record("results") is None and all(scene.keyframes()):
+                return scene
+            scene.close()
+        except (InputError, *_DAMAGE):
+            pass
+        return None
+
+    @classmethod
+    def _read(cls, database: sqlite3.Connection, name: str) -> Self:
+        scene = cls(database, name, Description(None, 0, 0, ()))
+        database.execute("PRAGMA trusted_schema = OFF")
+        (application,), (version,) = (scene._row(f"PRAGMA {mark}") for mark in ("application_id", "user_version"))
+        if application == _APPLICATION and version != VERSION:
+            raise InputError(f"{name} was written by another version of motionveil; analyse the video again")
+        # Views and triggers would be code.
+        if application != _APPLICATION or {*database.execute("SELECT sql FROM sqlite_master")} != {*zip(_TABLES)}:
+            raise ValueError
+        scene.description = Description(**scene._record("description"))
+        return scene
+
+    def keyframes(self, start: float = -inf, *, backwards: bool = False) -> Iterator[Keyframe]:
+        """Yield keyframes one by one, from the last one at or before `start` seconds; or all of them backwards."""
+        first = "SELECT frame FROM keyframes WHERE time <= ? ORDER BY time DESC LIMIT 1"
+        order = "< ? ORDER BY frame DESC" if backwards else "> ? ORDER BY frame"
+        with _reading(self.name):
+            index = inf if backwards else (self._row(first, start) or (0,))[0] - 1
+            while row := self._row(f"SELECT frame, data FROM keyframes WHERE frame {order} LIMIT 1", index):
+                index = row[0]
+                yield _decoded(*row)
+
+    def add(self, keyframes: Iterable[Keyframe]) -> None:
+        """Write keyframes, all or none."""
+        with _writing(self.name), self._database:
+            self._write(keyframes)
+
+    def finish(self, sweeps: Iterable[Iterable[Keyframe]], results: Mapping[str, Sequence[Any]]) -> None:
+        """Replace keyframes by those of each sweep in turn, and complete the scene; all or nothing.
+
+        results: `tracks`, `doubts` and `shots`, as lists. They are read after the sweeps.
+        """
+        with _writing(self.name), self._database:
+            for keyframes in sweeps:
+                self._write(keyframes)
+            lists = {name: [asdict(each) for each in results[name]] for name in ("tracks", "doubts")}
+            self._write_record("results", {**lists, "shots": results["shots"]})
+            self._write_record("sha256", self._digest())
+            self._load_results(self._record("results"))
+
+    def close(self) -> None:
+        """Close the file. A temporary scene is gone then."""
+        with self._lock:
+            self._database.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def _row(self, query: str, *values: object) -> Any:
+        with self._lock:
+            return self._database.execute(query, values).fetchone()
+
+    def _write(self, keyframes: Iterable[Keyframe]) -> None:
+        for keyframe in keyframes:
+            self._row("REPLACE INTO keyframes VALUES (?, ?, ?)", keyframe.index, keyframe.time, _encoded(keyframe))
+
+    def _record(self, name: str) -> Any:
+        row = self._row("SELECT value FROM records WHERE name = ?", name)
+        return row and json.loads(row[0])
+
+    def _write_record(self, name: str, value: object) -> None:
+        self._row("INSERT INTO records VALUES (?, ?)", name, json.dumps(value))
+
+    def _digest(self) -> str:
+        digest = hashlib.sha256(json.dumps([self._record(name) for name in ("description", "results")]).encode())
+        for index, time, data in self._database.execute("SELECT frame, time, data FROM keyframes ORDER BY frame"):
+            digest.update(f"{index} {time}".encode() + data)
+        return digest.hexdigest()
+
+    def _load_results(self, results: Mapping[str, Any]) -> None:
+        self.tracks = {each["number"]: _track(**each) for each in results["tracks"]}
+        self.doubts = tuple(Doubt(**{**each, "box": tuple(each["box"])}) for each in results["doubts"])
+        self.shots = tuple(map(float, results["shots"]))
+
+
+def _track(best: Any, rivals: Any, lookalikes: Any, **fields: Any) -> Track:
+    numbered = {int(number): float(time) for number, time in dict(rivals).items()}
+    return Track(**fields, best=Sighting(best[0], tuple(best[1])), rivals=numbered, lookalikes=tuple(lookalikes))
+
+
+@contextmanager
+def _reading(name: str) -> Iterator[None]:
+    try:
+        yield
+    except _DAMAGE as error:
+        raise InputError(f"{name} is not a scene, or is incomplete or damaged; analyse the video again") from error
+
+
+@contextmanager
+def _writing(name: str) -> Iterator[None]:
+    try:
+        yield
+    except (sqlite3.Error, OSError) as error:
+        reason = getattr(error, "strerror", None) or error
+        raise OutputError(f"{name} cannot be written ({reason}); free some space, or choose another folder") from error
+
+
+def _encoded(keyframe: Keyframe) -> bytes:
+    arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed)}
+    if keyframe.flows is not None:
+        # Differences between neighbouring cells compress better.
+        arrays["flows"] = np.diff(np.rint(keyframe.flows * FLOW_STEPS), axis=2, prepend=0).astype(np.int16)
+    for number, each in enumerate(keyframe.detections):
+        arrays[f"cells {number}"] = np.ascontiguousarray(each.cells)
+        for name in ("colours", "keypoints"):
+            if getattr(each, name) is not None:
+                arrays[f"{name} {number}"] = getattr(each, name).astype(np.float16)
+    detections = [{name: getattr(each, name) for name in _PLAIN} for each in keyframe.detections]
+    record = json.dumps([keyframe.times, keyframe.grid, keyframe.is_fading, detections])
+    return zlib.compress(save({**arrays, "record": np.frombuffer(record.encode(), np.uint8)}))
+
+
+def _decoded(index: int, data: bytes) -> Keyframe:
+    """The inverse of `_encoded`. Raises one of `_DAMAGE` for anything else."""
+    arrays = load(zlib.decompressobj().decompress(data, _MAX_ROW))
+    times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
+    changed = np.unpackbits(arrays["changed"])[: rows * columns].reshape(rows, columns).view(bool)
+    flows = arrays.get("flows")
+    if flows is not None:
+        flows = flows.reshape(len(times), *flows.shape[1:3], 2).cumsum(2).astype(np.float32) / np.float32(FLOW_STEPS)
+    detections = []
+    for number, record in enumerate(records):
+        cells = arrays[f"cells {number}"]
+        if cells.ndim != 2 or cells.dtype != np.uint8 or cells.max() > FRINGE:
+            raise ValueError
+        names = (name for name in ("colours", "keypoints") if f"{name} {number}" in arrays)
+        floats = {name: arrays[f"{name} {number}"].astype(np.float32) for name in names}
+        detections.append(Detection(cells=cells, **floats, **record))
+    return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading))
