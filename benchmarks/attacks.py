@@ -44,11 +44,12 @@ from motionveil.audit.reconstruction import (
     reconstruct,
     training_excerpts,
 )
-from motionveil.detection.people import overlap
 from motionveil.flow import FLOW_ESTIMATORS, FlowEstimator
-from motionveil.obfuscation.factory import build_obfuscator, make_filler
+from motionveil.networks.boxes import box_iou
+from motionveil.obfuscation.methods import build_obfuscator
 from motionveil.obfuscation.obfuscators import Selective
 from motionveil.obfuscation.presets import get_preset
+from motionveil.obfuscation.tables import make_filler
 
 TESTED = {
     "help": ("asl/help.mkv", 0.0),
@@ -320,7 +321,7 @@ def found_again(subject: Subject, output: UInt8Array) -> dict[str, int]:
     """In how many frames a face is found in the original, and again at its place in the output."""
     again = 0
     for before, after in zip(subject.faces, map(subject.detector, output), strict=True):
-        again += any((overlap(box, after) >= SAME).any() for box in before)
+        again += any((box_iou(box, after) >= SAME).any() for box in before)
     return {"face_frames": sum(len(faces) > 0 for faces in subject.faces), "faces_again": again}
 
 

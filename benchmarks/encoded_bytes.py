@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import motionveil
-from motionveil.obfuscation.factory import build_obfuscator
+from motionveil.obfuscation.methods import build_obfuscator
 from motionveil.obfuscation.presets import get_preset
 from motionveil.video import VideoWriter
 

@@ -18,8 +18,8 @@ from typing import Any
 import numpy as np
 
 from motionveil._core.types import UInt8Array
-from motionveil.networks.features import ENCODER_PATH, PartsEncoder
 from motionveil.networks.engine import load_network
+from motionveil.networks.features import ENCODER_PATH, PartsEncoder
 
 
 def milliseconds(work: Callable[[], Any], runs: int) -> float:

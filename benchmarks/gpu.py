@@ -27,7 +27,6 @@ from motionveil import ops
 from motionveil._core.types import UInt8Array
 from motionveil.flow import with_motion
 from motionveil.networks.engine import has_cuda, require_torch
-from motionveil.obfuscation.factory import assemble
 from motionveil.obfuscation.obfuscators import Selective, on_device, on_host
 from motionveil.obfuscation.presets import PRESETS
 
@@ -45,7 +44,11 @@ def build(vit: Path | None, raft: Path | None, folder: Path, frame: UInt8Array, 
     extractor = motionveil.ViTEncoder("dino_vits8", weights=vit, stride=4, engine=engine)
     template = motionveil.make_template("middle", frame, motionveil.Point(SIZE[0] / 2, SIZE[1] / 2), extractor)
     region = motionveil.TemplateSaliency(extractor, [template], coverage=PRESETS["paper"].coverage)
-    return assemble(PRESETS["paper"], region, motionveil.RAFTFlow(raft, engine=engine))
+    return Selective(
+        region,
+        motionveil.make_filler("motion_noise", **PRESETS["paper"].filler_options),
+        motionveil.RAFTFlow(raft, engine=engine),
+    )
 
 
 def measure(method: Selective, frames: UInt8Array, count: int, device: str) -> dict[str, float]:
@@ -64,7 +67,9 @@ def measure(method: Selective, frames: UInt8Array, count: int, device: str) -> d
 
     list(method.stream(on_device(host[:2], device)))
     here = timed("upload", lambda: list(on_device(host, device)))
-    moving = timed("flow", lambda: list(with_motion(here, method.flow)))
+    flow = method.flow
+    assert flow is not None
+    moving = timed("flow", lambda: list(with_motion(here, flow)))
     opacity = timed("saliency", lambda: list(method.region.stream(moving)))
     filling = timed("noise", lambda: list(method.filler.stream(moving)))
     triples = list(zip(moving, filling, opacity, strict=True))

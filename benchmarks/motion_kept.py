@@ -159,7 +159,7 @@ def beginning(path: Path, count: int) -> Clip:
 def read(path: Path, count: int, pairs: int) -> Excerpt:
     clip = beginning(path, count)
     method = motionveil.build_obfuscator(hide=["person"])
-    (moving,) = with_motion([clip], method.flow)
+    (moving,) = with_motion([clip], DISFlow())
     flows = [None if flow is None else ops.to_host(flow) for flow in moving.flow_to_previous or ()]
     frames, person = ops.to_host(clip.frames), list(ops.to_host(next(method.region.stream([moving]))))
     return Excerpt(frames, flows, _choose(frames, flows, pairs), person)

@@ -21,7 +21,7 @@ from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.audit.detectors import YuNet
 from motionveil.fillers import MotionNoise
 from motionveil.flow import DISFlow
-from motionveil.obfuscation.factory import build_obfuscator
+from motionveil.obfuscation.methods import build_obfuscator
 
 CLIPS = [f"asl/{name}.mkv" for name in ("eat", "again", "book", "hungry")]
 METHODS = {

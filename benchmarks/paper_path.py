@@ -37,16 +37,15 @@ from tests.golden.random_vit import SMALL, random_vit
 import motionveil
 from motionveil import ops
 from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array
-from motionveil.networks.features import PartsEncoder, ViTEncoder
-from motionveil.detection.template_transfer import find_templates
-from motionveil.detection.templates import Template, built_in_library, make_template
 from motionveil.flow import RAFTFlow, with_motion
 from motionveil.networks.engine import read_checkpoint
+from motionveil.networks.features import PartsEncoder, ViTEncoder
 from motionveil.networks.raft import load_raft
 from motionveil.networks.vit import standard_names
 from motionveil.networks.weights import find_weights
-from motionveil.obfuscation.factory import assemble
 from motionveil.obfuscation.presets import get_preset
+from motionveil.selective.template_transfer import find_templates
+from motionveil.selective.templates import Template, built_in_library, make_template
 
 ROOT = Path(__file__).resolve().parent.parent
 SIZE = (640, 480)
@@ -162,7 +161,7 @@ def ours(
     extractor = ViTEncoder("dino_vits8", weights=weights, precision=precision, examples=examples)
     flow = RAFTFlow(raft, **preset.flow_options)
     region = motionveil.TemplateSaliency(extractor, templates, coverage=preset.coverage)
-    method = assemble(preset, region, flow, seed=0)
+    method = motionveil.Selective(region, motionveil.make_filler(preset.filler, seed=0, **preset.filler_options), flow)
     # Converting and compiling happens once per size and is not in the figures.
     first = clips[0].frames
     extractor(first[:1])

@@ -33,8 +33,7 @@ from demo import moving_camera
 import motionveil
 from motionveil import ops
 from motionveil._core.types import UInt8Array
-from motionveil.flow import with_motion
-from motionveil.regions import seen
+from motionveil.rendering.selection import Selection
 
 SIZE = (640, 480)
 RATE = 30
@@ -83,9 +82,7 @@ def stages(frames: UInt8Array, folder: Path, count: int) -> dict[str, float]:
 
     Every stage has run once before, so that imports and the network's compilation are not in the figures.
     """
-    method = motionveil.build_obfuscator()
-    people = method.people
-    assert people is not None
+    networks = motionveil.Networks()
     short, video, target = folder / "short.mp4", folder / "stages.mp4", folder / "written.mp4"
     for path, length in ((short, 16), (video, count)):
         write(path, clips(frames, length), length)
@@ -94,7 +91,7 @@ def stages(frames: UInt8Array, folder: Path, count: int) -> dict[str, float]:
         with motionveil.open_source(path, planar=True) as source:
             return list(source)
 
-    list(method.stream(read(short)))
+    motionveil.obfuscate_video(short, folder / "warm.mp4", networks=networks)
     found: dict[str, float] = {}
 
     def timed(name: str, work: Callable[[], Any]) -> Any:
@@ -104,10 +101,10 @@ def stages(frames: UInt8Array, folder: Path, count: int) -> dict[str, float]:
         return result
 
     originals = timed("decode", lambda: read(video))
-    moving = timed("flow", lambda: list(with_motion(originals, method.flow)))
-    with_people = timed("people", lambda: list(people.stream(moving)))
-    known = timed("saliency", lambda: list(seen(method.region, with_people)))
-    covered = [replace(c, opacity=k.opacity, what=k.what) for c, k in zip(with_people, known, strict=True)]
+    method = motionveil.build_obfuscator(scene=timed("analysis", lambda: motionveil.analyse(video, networks=networks)))
+    selection = method.region
+    assert isinstance(selection, Selection)
+    covered = timed("cover", lambda: list(selection.covered(originals)))
     filling = timed("filling", lambda: list(method.filler.stream(covered)))
     blended = timed(
         "blend",

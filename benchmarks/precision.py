@@ -29,8 +29,8 @@ from tests.golden.random_vit import SMALL, random_vit
 from benchmarks.paper_path import TEMPLATES, load, outside
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.networks.features import PartsEncoder, ViTEncoder
-from motionveil.detection.template_transfer import find_templates
-from motionveil.detection.templates import Template, built_in_library, clamped_cosines
+from motionveil.selective.template_transfer import find_templates
+from motionveil.selective.templates import Template, built_in_library, clamped_cosines
 
 DIFFICULTIES = ((2.0, 0.5), (3.0, 0.5), (3.0, 1.0))
 """(spread, branch) of random weights."""

@@ -1,6 +1,6 @@
 """How well number plates and text are hidden, and what else is touched.
 
-    python benchmarks/signs.py --data DIR -o DIR [--sheets]
+    python -m benchmarks.signs --data DIR -o DIR [--sheets]
 
 Plates are judged on the photos of DIR/judge/plates, each as an image by itself; words on frames of DIR/clips, whose
 boxes (tests/golden/words.json) were drawn by hand, in runs on what surrounds them. A plate or word is covered where at
@@ -12,33 +12,26 @@ from __future__ import annotations
 
 import argparse
 import json
-import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
-
 import motionveil
-from benchmarks.excerpts import excerpts
-from benchmarks.hidden_pixels import AS_IT_WAS, HIDDEN, recorded, states_of
-from benchmarks.opacity_alone import OpacityAlone, settings_of
-from benchmarks.people_measures import BARE, COVERED, Annotated
-from benchmarks.people_report import table
-from motionveil._core.types import Clip, UInt8Array
-from motionveil.obfuscation.factory import choose_region
+from motionveil._core.types import UInt8Array
+
+from .fidelity import frames_at
 
 ROOT = Path(__file__).resolve().parent.parent
 HEIGHTS = {"plates": ((0, 20), (20, 40), (40, 10_000)), "words": ((0, 12), (12, 20), (20, 10_000))}
 """Heights in pixels of boxes, from, to below."""
 _AROUND = 0.2
-_BEFORE = 0.5
-"""Seconds before a frame that are looked at; and half as many behind it."""
+COVERED, BARE = 0.98, 0.5
+_CONTEXT = 12
+"""Frames before and after a labelled one that are looked at."""
 Box = Sequence[float]
 
 
@@ -55,12 +48,12 @@ class Tally:
         """Take a picture with these states (H, W). Boxes are x, y, width and height."""
         others = np.ones(states.shape, bool)
         for box in boxes:
-            self.boxes.append((box[3], float((states[_inside(box)] == HIDDEN).mean())))
+            self.boxes.append((box[3], float(states[_inside(box)].mean())))
             others[_inside(box, _AROUND * box[3])] = False
         for box in ignored:
             others[_inside(box)] = False
         self.background += int(others.sum())
-        self.touched += int((states[others] != AS_IT_WAS).sum())
+        self.touched += int((states[others] > 0).sum())
 
     def rows(self, heights: Sequence[tuple[int, int]]) -> Iterator[tuple[str, list[str]]]:
         """Height, number, covered, bare; then the background."""
@@ -79,51 +72,43 @@ def _inside(box: Box, margin: float = 0.0) -> tuple[slice, slice]:
     return rows, slice(max(0, round(x - margin)), max(1, round(x + width + margin)))
 
 
-def plates(data: Path, options: str, sheets: Path | None) -> Tally:
+def cover_of(frames: Sequence[UInt8Array], index: int, method: motionveil.Selective) -> UInt8Array:
+    """1 where one of these frames is covered, (H, W)."""
+    clip = motionveil.Clip(np.stack(frames), 0, tuple(Fraction(number, 25) for number in range(len(frames))))
+    (opacity,) = method.region.stream([clip])
+    return np.asarray(opacity[index] > 0, np.uint8)
+
+
+def plates(data: Path, sheets: Path | None) -> Tally:
     """Judge photos of cars."""
-    where, networks = settings_of(options)
-    region, _ = choose_region(where, networks, still=True)
-    folder, tally = data / "judge" / "plates", Tally()
+    folder, tally, method = data / "judge" / "plates", Tally(), motionveil.build_obfuscator(hide="plate")
     for entry in json.loads((folder / "boxes.json").read_text(encoding="utf-8")):
         photo = motionveil.read_picture(folder / entry["file"])
-        (opacity,) = region.stream([Clip(photo[None], 0, (Fraction(0),), (None,))])
-        states = states_of(opacity[0])
-        tally.add(states, entry["plates"])
+        tally.add(states := cover_of([photo], 0, method), entry["plates"])
         if sheets is not None:
             _draw(sheets / entry["file"], photo, states, entry["plates"])
     return tally
 
 
-def words(data: Path, options: str, work: Path, sheets: Path | None) -> Tally:
+def words(data: Path, sheets: Path | None) -> Tally:
     """Judge frames of clips."""
-    frames: list[Any] = json.loads((ROOT / "tests" / "golden" / "words.json").read_text(encoding="utf-8"))["frames"]
-    annotated = [
-        Annotated(each["clip"], each["frame"], (), *(tuple(map(tuple, each[key])) for key in ("words", "ignore")))
-        for each in frames
-    ]
-    place = work / "excerpts"
-    tool, tally = OpacityAlone("text", options, work), Tally()
-    for frame in excerpts(data / "clips", annotated, place, seconds=_BEFORE):
-        tool.make(place, frame.clip)
-        states = recorded(tool.record(frame.clip), frame.frame)
-        tally.add(states, frame.persons, frame.ignore)
+    tally, method = Tally(), motionveil.build_obfuscator(hide="text")
+    for each in json.loads((ROOT / "tests" / "golden" / "words.json").read_text(encoding="utf-8"))["frames"]:
+        first = max(0, each["frame"] - _CONTEXT)
+        frames = frames_at(data / "clips" / each["clip"], range(first, each["frame"] + _CONTEXT))
+        states = cover_of([*frames.values()], each["frame"] - first, method)
+        tally.add(states, each["words"], each["ignore"])
         if sheets is not None:
-            picture = _frame(place / frame.clip, frame.frame)
-            _draw(sheets / f"{Path(frame.clip).stem}_{frame.frame}.jpg", picture, states, frame.persons)
+            _draw(
+                sheets / f"{Path(each['clip']).stem}_{each['frame']}.jpg", frames[each["frame"]], states, each["words"]
+            )
     return tally
-
-
-def _frame(clip: Path, index: int) -> UInt8Array:
-    film = cv2.VideoCapture(str(clip))
-    for _ in range(index):
-        film.grab()
-    return np.asarray(film.read()[1][..., ::-1], np.uint8)
 
 
 def _draw(path: Path, picture: UInt8Array, states: UInt8Array, boxes: Sequence[Box]) -> None:
     """A picture in which hidden places are red, with the boxes that were judged."""
     shown = picture.copy()
-    shown[states != AS_IT_WAS] = shown[states != AS_IT_WAS] // 2 + np.array([110, 0, 0], np.uint8)
+    shown[states > 0] = shown[states > 0] // 2 + np.array([110, 0, 0], np.uint8)
     for box in boxes:
         rows, columns = _inside(box)
         cv2.rectangle(shown, (columns.start, rows.start), (columns.stop, rows.stop), (0, 255, 0), 1)
@@ -141,12 +126,9 @@ def main() -> None:
     sheets = options.output / "sheets" if options.sheets else None
     for kind, heights in HEIGHTS.items():
         if options.only in (None, kind):
-            tally = (
-                plates(options.data, "--hide plate", sheets)
-                if kind == "plates"
-                else words(options.data, "--hide text", options.output, sheets)
-            )
-            print(table(list(tally.rows(heights)), [kind, "covered", "bare"]), flush=True)
+            print(f"| {kind} | number | covered | bare |\n|---|--:|--:|--:|")
+            for name, cells in (plates if kind == "plates" else words)(options.data, sheets).rows(heights):
+                print("|", " | ".join([name, *cells]), "|", flush=True)
 
 
 if __name__ == "__main__":

@@ -14,11 +14,12 @@ import pytest
 import torch
 
 from motionveil._core.types import Clip, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
-from motionveil.networks.features import MULTIPLE, DescriptorGrid, PartsEncoder
-from motionveil.detection.templates import Template
+from motionveil.analysis import people
 from motionveil.flow import FlowEstimator
 from motionveil.networks.engine import ModuleSource, cache_folder
 from motionveil.networks.engine.openvino import OpenVINONetwork
+from motionveil.networks.features import MULTIPLE, DescriptorGrid, PartsEncoder
+from motionveil.selective.templates import Template
 
 from .golden.random_vit import NARROW, random_vit
 
@@ -117,6 +118,7 @@ def coarse_encoder(monkeypatch: pytest.MonkeyPatch) -> None:
         return rows, columns
 
     monkeypatch.setattr(PartsEncoder, "input_size", quarter)
+    monkeypatch.setattr(people, "_MAX_ZOOM", 0.7)
 
 
 @pytest.fixture

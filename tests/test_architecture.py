@@ -12,7 +12,7 @@ import pytest
 import motionveil
 import motionveil_bench
 
-from .architecture import check_imports, modules_of, part_of
+from .architecture import check_imports, imports_in, modules_of, part_of
 from .golden.make_public_names import TARGET, public_names
 
 SOURCE = Path(motionveil.__file__).parents[1]
@@ -21,11 +21,11 @@ WRITTEN = re.compile(r"(?<![\w.])print\(|click\.s?echo\(|click\.secho\(|sys\.std
 LAYERS = [
     {"_core"},
     {"ops"},
-    {"drawing", "models", "video"},
+    {"drawing", "networks", "video", "scene"},
     {"flow"},
-    {"detection", "noise"},
-    {"people"},
-    {"regions", "fillers"},
+    {"selective", "noise"},
+    {"analysis", "rendering"},
+    {"fillers"},
     {"obfuscation"},
     {"outputs"},
     {"pipeline"},
@@ -38,22 +38,23 @@ LAYERS = [
 
 ALLOWED = {
     "av": {"video"},
-    "openvino": {"models"},
-    "cv2": {"ops", "flow", "drawing", "video", "audit"},
+    "openvino": {"networks"},
+    "cv2": {"ops", "flow", "drawing", "video", "audit", "scene", "analysis", "rendering", "fillers"},
     "PIL": {"video"},
     "simplejpeg": {"video"},
     "click": {"cli"},
     "tqdm": {"cli"},
-    "http": {"models", "studio"},
+    "http": {"networks", "studio"},
     "jinja2": {"audit"},
     "socket": {"studio"},
     "starlette": {"studio"},
     "uvicorn": {"studio"},
-    "torch": {"models", "ops", "audit"},
-    "transformers": {"models"},
+    "torch": {"networks", "ops", "audit"},
+    "transformers": {"networks"},
     "motionveil_bench": set(),
     "ray": {"pipeline"},
-    "sqlite3": {"outputs"},
+    "sqlite3": {"outputs", "scene"},
+    "scipy": {"analysis"},
 }
 """Library → the only parts that may import it. (`video` resizes while it reads, before there is a clip.)"""
 
@@ -68,6 +69,11 @@ def test_imports_point_one_way(path: Path) -> None:
 
 def test_the_layers_are_those_that_exist() -> None:
     assert set[str]().union(*LAYERS) == {part_of(path, motionveil) for path in MODULES}
+
+
+def test_rendering_imports_no_network() -> None:
+    for path in (path for path in MODULES if part_of(path, motionveil) in ("scene", "rendering")):
+        assert not [each for each in imports_in(path, motionveil) if ".networks" in each.module]
 
 
 def test_one_place_writes_to_the_terminal() -> None:

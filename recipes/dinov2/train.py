@@ -65,12 +65,13 @@ def trained(paths: Sequence[Path], epochs: int) -> Head:
         groups = [order[start : start + _BATCH] for start in range(0, len(order), _BATCH)]
         uniform = [group for group in groups if items[group[0]][1].shape == items[group[-1]][1].shape]
         batches += [uniform[index] for index in random.permutation(len(uniform))]
-    head = Head(len(PEOPLE_TOKENS)).to(memory_format=torch.channels_last)
+    head: Head = Head(len(PEOPLE_TOKENS)).to(memory_format=torch.channels_last)  # type: ignore[call-overload]
     optimiser = torch.optim.AdamW(head.parameters(), weight_decay=0.1)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, 2e-3, total_steps=len(batches), pct_start=0.1)
     for batch in tqdm(batches, "training"):
         tokens, labels, angles = map(torch.stack, zip(*(items[index] for index in batch), strict=True))
-        loss_of(*head(tokens.float().permute(0, 3, 1, 2)), labels, angles).backward()
+        cells, up = head(tokens.float().permute(0, 3, 1, 2))
+        loss_of(cells, up, labels, angles).backward()
         optimiser.step()
         schedule.step()
         optimiser.zero_grad()

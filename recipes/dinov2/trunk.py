@@ -75,7 +75,9 @@ class TrunkWriter(GraphWriter):
 
         query, key = facet("query", [0, 2, 1, 3], (CHANNELS // HEADS) ** -0.5), facet("key", [0, 2, 3, 1])
         weights = self.node("Softmax", [self.node("MatMul", [query, key])], axis=-1)
-        mixed = self.node("Transpose", [self.node("MatMul", [weights, facet("value", [0, 2, 1, 3])])], perm=[0, 2, 1, 3])
+        mixed = self.node(
+            "Transpose", [self.node("MatMul", [weights, facet("value", [0, 2, 1, 3])])], perm=[0, 2, 1, 3]
+        )
         mixed = self.node("Reshape", [mixed, self.integers(0, 0, CHANNELS)])
         gains = [self.state[f"{name}.layer_scale{number}.lambda1"] for number in (1, 2)]
         x = self.node("Add", [x, self.linear(mixed, f"{name}.attention.output.dense", gains[0])])

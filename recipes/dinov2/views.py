@@ -37,7 +37,7 @@ def random_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generato
         angle = random.uniform(0, 2 * np.pi)
     image, labels = _cropped(photo, size, angle, random, is_pasted=is_pasted)
     if is_pasted:
-        room, _ = _cropped(empty[random.integers(len(empty))], size, 0.0, random)
+        room, _ = _cropped(empty[int(random.integers(len(empty)))], size, 0.0, random)
         alpha = cv2.blur(is_person(labels).astype(np.float32), (2, 2))[..., None]
         image = (room + alpha * (image.astype(np.float32) - room)).astype(np.uint8)
         labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
@@ -49,18 +49,21 @@ def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generat
     rows, columns = _GRIDS[random.integers(len(_GRIDS))]
     size, angle = (columns * PATCH, rows * PATCH), random.choice([0, random.uniform(0, 2 * np.pi)], p=[0.3, 0.7])
     rooms = [each for each in empty if each.name.startswith("nyu")] if random.random() < 0.7 else empty
-    room, _ = _cropped(rooms[random.integers(len(rooms))], size, 0.0, random)
+    room, _ = _cropped(rooms[int(random.integers(len(rooms)))], size, 0.0, random)
     image, labels = _cropped(photo, size, angle, random, is_pasted=True)
     scale = random.uniform(0.55, 1)
     matrix = np.column_stack([np.diag(scale * random.uniform(0.75, 1, 2)), (1 - scale) * random.random(2) * size])
     image, labels = cv2.warpAffine(image, matrix, size), cv2.warpAffine(labels, matrix, size, flags=cv2.INTER_NEAREST)
+    labels = labels.astype(np.uint8)
     alpha = is_person(labels).astype(np.float32)[..., None]
     light = random.uniform(0, 0.5)
     figure = (1 - light) * image * random.uniform(0.5, 1) + light * (room * alpha).sum((0, 1)) / (alpha.sum() + 1)
     streak, step = np.zeros((15, 15), np.float32), random.integers(-6, 7, 2) * (random.random() < 0.7)
     cv2.line(streak, (7 - step).tolist(), (7 + step).tolist(), 1)
     layer = cv2.filter2D(np.dstack([figure * alpha, alpha]).astype(np.float32), -1, streak / streak.sum())
-    image = _coarse((room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5))
+    image = _coarse(
+        (room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5)
+    )
     labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
     return View(_degraded(image, random), _cells(labels), float(angle))
 
@@ -89,7 +92,9 @@ def _cells(labels: np.ndarray) -> np.ndarray:
 
 def _coarse(image: np.ndarray, factor: float) -> np.ndarray:
     """An image as if it had been enlarged by this factor."""
-    return cv2.resize(cv2.resize(image, None, fx=1 / factor, fy=1 / factor, interpolation=cv2.INTER_AREA), image.shape[1::-1])
+    return cv2.resize(
+        cv2.resize(image, None, fx=1 / factor, fy=1 / factor, interpolation=cv2.INTER_AREA), image.shape[1::-1]
+    )
 
 
 def _cropped(
@@ -119,7 +124,7 @@ def _cropped(
 
 
 def _degraded(image: np.ndarray, random: np.random.Generator) -> np.ndarray:
-    pixels = image.astype(np.float32) * random.uniform(0.85, 1.15, 3).astype(np.float32)
+    pixels: np.ndarray = image.astype(np.float32) * random.uniform(0.85, 1.15, 3).astype(np.float32)
     if random.random() < 0.15:
         pixels[:] = pixels.mean(2, keepdims=True)
         if random.random() < 0.25:  # as in thermal images, skin may be brighter or darker than anything

@@ -21,7 +21,8 @@ import torch
 from onnx import TensorProto, helper
 
 from motionveil.networks.segmenter import DETECTOR_PATH
-from motionveil.detection.templates import SIGNS, Template, TemplateLibrary
+from motionveil.scene.scene import SIGNS
+from motionveil.selective.templates import Template, TemplateLibrary
 
 from .data import ATTRIBUTES
 from .graph import GraphWriter

@@ -18,8 +18,8 @@ import numpy as np
 import onnx
 from onnx import TensorProto, helper, numpy_helper
 
-from motionveil.detection.templates import TemplateLibrary
 from motionveil.networks.engine.openvino import import_openvino
+from motionveil.selective.templates import TemplateLibrary
 
 from .data import DOMAINS, UInt8Array, load_photo, read_image, split_names, split_paths
 from .network import MULTIPLE

@@ -20,10 +20,10 @@ import torch
 from torch import Tensor, nn
 
 from motionveil import ops
-from motionveil.networks.features import ENCODER_PATH, fitting_size
-from motionveil.networks.segmenter import DETECTOR_PATH, FEATURES, SIDE, decoded
 from motionveil.networks.boxes import box_iou
 from motionveil.networks.engine import FileSource, load_network
+from motionveil.networks.features import ENCODER_PATH, fitting_size
+from motionveil.networks.segmenter import DETECTOR_PATH, FEATURES, SIDE, decoded
 
 from .coco import load_coco
 from .crops import Mixture

@@ -7,7 +7,7 @@ import torch
 
 from motionveil.networks.features import ENCODER_PATH
 from motionveil.networks.segmenter import DETECTOR_PATH
-from motionveil.detection.templates import built_in_library
+from motionveil.selective.templates import built_in_library
 
 from .data import ATTRIBUTES
 from .network import Encoder, Prototypes

@@ -13,7 +13,7 @@ import torch
 from onnx import TensorProto, helper
 
 from motionveil.networks.features import SIGNS_PATH
-from motionveil.detection.templates import BUILT_IN_PATH, Template, TemplateLibrary
+from motionveil.selective.templates import BUILT_IN_PATH, Template, TemplateLibrary
 
 from ..encoder.graph import GraphWriter
 from .network import CLASSES, FROZEN, LEVELS, SignNetwork

@@ -78,9 +78,8 @@ export interface Person {
   end: number;
   /** Of the frame in which they are seen best. */
   time: number;
-  lost: number | null;
   met: Record<string, number>;
-  /** Earlier people who may be the same person. */
+  /** People at other times who may be the same person. */
   lookalikes: number[];
 }
 

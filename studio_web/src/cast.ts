@@ -48,20 +48,19 @@ const concernsPeople = ({ hide, templates, whole_frame }: Settings) => whole_fra
 export const isHidden = (number: number, now: Settings) =>
   concernsPeople(now) && (now.who === "everyone" || (now.who === "only") === now.people.includes(number));
 
-/** What becomes of somebody. until: when somebody visible is hidden until they are recognised; by: for whom they may be mistaken then. */
+/** What becomes of somebody. until: when somebody visible is hidden from; by: for whom they may be mistaken then. */
 export interface Fate {
   hidden: boolean;
   until: number | null;
   by: number | null;
 }
 
-/** The first moment at which `may_be_visible` on the server says no. */
+/** The first moment at which the server hides somebody who was chosen to stay visible. */
 export function fateOf(person: Person, now: Settings): Fate {
   if (isHidden(person.number, now)) return { hidden: true, until: null, by: null };
   const same = now.who === "only" ? person.lookalikes.find((number) => isHidden(number, now)) : undefined;
   if (same !== undefined) return { hidden: false, until: person.start, by: same };
-  const ends = Object.entries(person.met).flatMap(([number, at]) => (isHidden(Number(number), now) ? [{ until: at, by: Number(number) as number | null }] : []));
-  if (person.lost !== null) ends.push({ until: person.lost, by: null });
+  const ends = Object.entries(person.met).flatMap(([number, at]) => (isHidden(Number(number), now) ? [{ until: at, by: Number(number) }] : []));
   const first = ends.sort((one, other) => one.until - other.until)[0];
   return { hidden: false, until: first?.until ?? null, by: first?.by ?? null };
 }
@@ -69,8 +68,8 @@ export function fateOf(person: Person, now: Settings): Fate {
 export function fateInWords({ hidden, until, by }: Fate, start: number): string {
   if (hidden) return "Hidden";
   if (until === null) return "Visible";
-  const why = by === null ? "they cannot be told apart from others" : `they may be mistaken for person ${by}, who is hidden`;
-  return until <= start ? `Hidden unless recognised: ${why}` : `Visible until ${clock(until, 1)}, then only while recognised: ${why}`;
+  const why = `they may be mistaken for person ${by}, who is hidden`;
+  return until <= start ? `Hidden: ${why}` : `Visible until ${clock(until, 1)}: then ${why}`;
 }
 
 /** Hide somebody who is visible, or show somebody who is hidden. */

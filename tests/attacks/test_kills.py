@@ -23,7 +23,7 @@ from motionveil._core.atomic_files import hidden_file, hidden_folder, move_into_
 from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
 from motionveil.obfuscation.obfuscators import Selective
-from motionveil.regions import WholeFrame
+from motionveil.rendering.areas import WholeFrame
 
 from ..cli.test_commands import Run
 from ..conftest import textured

@@ -16,7 +16,7 @@ from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
 from motionveil.obfuscation.obfuscators import Selective
 from motionveil.pipeline.runner import Progress, Window
-from motionveil.regions import Rectangle
+from motionveil.rendering.areas import Rectangle
 from motionveil.video import SourceFile
 
 from ..conftest import textured

@@ -21,7 +21,7 @@ from motionveil.audit.detectors import EVERYBODY, Detector, YuNet
 from motionveil.audit.footage import ExcerptChooser, Pair, PairReader, altered_area
 from motionveil.audit.measures import Coverage, PartFinder, Reading, Redetection, measure, middle_of, strides
 from motionveil.networks.features import DescriptorGrid
-from motionveil.obfuscation.factory import build_obfuscator
+from motionveil.obfuscation.methods import build_obfuscator
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.pipeline.runner import Window
 from motionveil.video import Encoding, VideoWriter

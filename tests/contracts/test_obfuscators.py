@@ -12,37 +12,18 @@ import numpy as np
 import pytest
 
 from motionveil import ops
-from motionveil._core.types import Clip, DeviceImage, Float32Array, UInt8Array
+from motionveil._core.types import Clip, Region, UInt8Array
 from motionveil.drawing import write_image
 from motionveil.fillers import FILLERS, Filler, MotionNoise
 from motionveil.flow import DISFlow, with_motion
 from motionveil.noise import Transport
-from motionveil.obfuscation.factory import make_filler
 from motionveil.obfuscation.obfuscators import Explained, Selective
 from motionveil.obfuscation.presets import PRESETS
-from motionveil.ops import box_of
-from motionveil.regions import REGIONS as TABLE
-from motionveil.regions import (
-    Corrected,
-    Difference,
-    FigureOnGround,
-    Intersection,
-    Inverse,
-    MaskVideo,
-    MovingShape,
-    Objects,
-    Pick,
-    Polygon,
-    Rectangle,
-    Region,
-    ShapeStep,
-    Strength,
-    Stroke,
-    TemplateSaliency,
-    Union,
-    WholeFrame,
-    everything_in,
-)
+from motionveil.obfuscation.tables import make_filler
+from motionveil.rendering.areas import MovingShape, Polygon, Rectangle, ShapeStep, Stroke, WholeFrame
+from motionveil.rendering.mask_video import MaskVideo
+from motionveil.rendering.selection import Selection, Where
+from motionveil.selective.saliency import TemplateSaliency
 
 from ..conftest import BRIGHT, BrightnessExtractor, clips_of, textured
 
@@ -50,21 +31,6 @@ from ..conftest import BRIGHT, BrightnessExtractor, clips_of, textured
 def bright(preset: str = "secure") -> TemplateSaliency:
     """What is bright: the disc, which stands for a person."""
     return TemplateSaliency(BrightnessExtractor(), [BRIGHT], coverage=PRESETS[preset].coverage)
-
-
-def followed() -> Region:
-    """The disc, from the third frame on."""
-    return Difference(bright(), Corrected(bright(), Pick(45, 48, 0.08)))
-
-
-class BrightBox:
-    """Finds the box around the disc, as a detector of objects would."""
-
-    labels = ("disc",)
-
-    def __call__(self, frame: DeviceImage, /, least: float) -> Float32Array:
-        rows, columns = box_of(ops.to_host(frame).mean(-1) > 150)
-        return np.array([[columns.start, rows.start, columns.stop, rows.stop, max(0.9, least)]], np.float32)
 
 
 AREA = Rectangle(20, "10%", 60, "80%", 0.1, 0.3)
@@ -76,16 +42,12 @@ REGIONS: dict[str, Callable[[Path], Region]] = {
     "stroke": lambda _: Stroke(((10, 10), (60, 40)), 6),
     "moving_shape": lambda _: MovingShape(Rectangle(10, 10, 30, 20), (ShapeStep(0, 0, 0), ShapeStep(1, 30, 10, 1.5))),
     "mask": lambda folder: MaskVideo(folder),
-    "objects": lambda _: Objects(BrightBox()),
     "picture": lambda folder: MaskVideo(folder / "03.png"),
-    "union": lambda folder: Union(bright(), AREA, MaskVideo(folder)),
-    "intersection": lambda _: Intersection(bright(), AREA),
-    "difference": lambda _: Difference(WholeFrame(), bright()),
-    "inverse": lambda _: Inverse(bright()),
-    "strength": lambda _: Strength(bright(), 0.5),
-    "followed_person": lambda _: followed(),
-    "figure_on_ground": lambda _: FigureOnGround(bright("figure_ground")),
-    "all_but_one": lambda _: Difference(WholeFrame(), followed()),
+    "union": lambda folder: Selection(Where(areas=(AREA,), masks=(folder,)), saliency=bright()),
+    "intersection": lambda _: Selection(Where(only_in=(AREA,)), saliency=bright()),
+    "inverse": lambda _: Selection(Where(inverse=True), saliency=bright()),
+    "strength": lambda _: Selection(Where(strength=0.5), saliency=bright()),
+    "figure_on_ground": lambda _: Selection(Where(), saliency=bright("figure_ground"), on_ground=True),
 }
 
 
@@ -173,17 +135,15 @@ def whole(region: Region, filler: Callable[[int | None], Filler], video: UInt8Ar
     return explained
 
 
-def test_every_region_and_filler_of_the_tables_is_here(masks: Path) -> None:
-    here = {type(part) for make in REGIONS.values() for part in everything_in(make(masks))}
-    assert here == set(TABLE.values())
+def test_every_filler_of_the_table_is_here() -> None:
     assert set(FILLERS) <= {filler for _, filler in pairs()}
 
 
 def promises_full_cover(region: Region) -> bool:
     """Whether what is salient enough is replaced completely; the paper's opacity hardly ever reaches 1."""
-    if isinstance(region, Strength):
-        return False
-    return all(part.coverage.thresholds[1] < 1 for part in everything_in(region) if isinstance(part, TemplateSaliency))
+    if isinstance(region, Selection):
+        return region.where.strength == 1
+    return not isinstance(region, TemplateSaliency) or region.coverage.thresholds[1] < 1
 
 
 def test_frames_and_times_do_not_depend_on_how_clips_are_cut(

@@ -11,7 +11,7 @@ from itertools import count
 
 import pytest
 
-from motionveil._core.concurrency import Stages, fork, one_ahead
+from motionveil._core.concurrency import Stages, fork
 
 
 class Thing:
@@ -134,24 +134,3 @@ def test_a_source_that_hangs_does_not_hang_the_rest() -> None:
     assert time.monotonic() - begin < 5
     assert stage.stuck
     release.set()
-
-
-def test_the_next_result_is_computed_while_the_caller_has_this_one() -> None:
-    began = [threading.Event() for _ in range(3)]
-
-    def double(number: int) -> int:
-        began[number].set()
-        return 2 * number
-
-    results = one_ahead(double, range(3))
-    assert next(results) == (0, 0)
-    assert began[1].wait(10)
-    assert not began[2].is_set()
-    assert list(results) == [(1, 2), (2, 4)]
-
-
-def test_errors_of_results_ahead_are_raised_in_order() -> None:
-    results = one_ahead(lambda number: 1 // number, [1, 0, 1])
-    assert next(results) == (1, 1)
-    with pytest.raises(ZeroDivisionError):
-        next(results)

@@ -16,11 +16,12 @@ from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Part, UInt8Array
 from motionveil.fillers import FigureAndGround
 from motionveil.flow import DISFlow, camera_motion, with_motion
-from motionveil.obfuscation.factory import Networks, choose_region
 from motionveil.obfuscation.obfuscators import Selective
 from motionveil.obfuscation.presets import PRESETS, Preset
 from motionveil.obfuscation.settings_warnings import weaknesses
-from motionveil.regions import FigureOnGround, Rectangle, TemplateSaliency, Union, Where, WholeFrame, seen
+from motionveil.rendering.areas import Rectangle
+from motionveil.rendering.selection import Selection, Where
+from motionveil.selective.saliency import TemplateSaliency
 
 from ..cli.test_commands import Run, complaint, run
 from ..conftest import BRIGHT, BrightnessExtractor, ConstantFlow, clips_of, textured
@@ -172,7 +173,7 @@ def bright() -> TemplateSaliency:
 
 def test_everything_is_replaced_and_the_figure_is_handed_on() -> None:
     frames, masks = film()
-    method = Selective(FigureOnGround(bright()), FigureAndGround(seed=1), DISFlow())
+    method = Selective(Selection(Where(), saliency=bright(), on_ground=True), FigureAndGround(seed=1), DISFlow())
     for explained in method.explain(clips_of(frames, [5, 3])):
         assert (explained.opacity == 1).all()
         assert explained.original.what is not None
@@ -187,24 +188,17 @@ def test_everything_is_replaced_and_the_figure_is_handed_on() -> None:
 def test_whoever_is_missed_is_ground() -> None:
     frames, _ = film()
     nobody = [replace(clip, frames=ops.to_host(clip.frames) // 9) for clip in clips_of(frames)]
-    (made,) = Selective(FigureOnGround(bright()), FigureAndGround(seed=1), DISFlow()).stream(nobody)
+    (made,) = Selective(
+        Selection(Where(), saliency=bright(), on_ground=True), FigureAndGround(seed=1), DISFlow()
+    ).stream(nobody)
     assert ops.to_host(made.frames).max() < 70
-
-
-@pytest.mark.parametrize("wrap", [lambda region: region, lambda region: Union(region, Rectangle(0, 0, 5, 5))])
-def test_a_figure_is_known_however_deep_it_lies(wrap: object) -> None:
-    frames, masks = film()
-    region = wrap(FigureOnGround(Rectangle(10, 10, 30, 40)))  # type: ignore[operator]
-    (found,) = seen(region, clips_of(frames))
-    assert found.what is not None
-    assert np.sum([each == Part.OTHER for each in found.what]) == 30 * 40 * len(masks)
-    assert (found.opacity == 1).all()
 
 
 def test_what_is_excepted_stays_and_the_rest_is_ground() -> None:
     where = Where(hide=(), areas=(Rectangle(0, 0, 40, HEIGHT),), except_areas=(Rectangle(100, 0, 60, HEIGHT),))
     frames, _ = film()
-    (found,) = seen(where.region(on_ground=True), clips_of(frames))
+    (found,) = Selection(where, on_ground=True).covered(clips_of(frames))
+    assert found.opacity is not None
     assert found.what is not None
     what = np.stack([each for each in found.what if each is not None])
     assert (what[..., :40] == Part.OTHER).all()
@@ -213,22 +207,16 @@ def test_what_is_excepted_stays_and_the_rest_is_ground() -> None:
     assert (found.opacity[..., 100:] == 0).all()
 
 
-def region_of(preset: Preset, where: Where) -> object:
-    return choose_region(where, Networks(preset), extractor=BrightnessExtractor())[0]
-
-
 @pytest.mark.parametrize(
     "preset", [PRESET, PRESET.with_filler("solid"), PRESETS["secure"].with_filler("figure_and_ground")]
 )
 def test_the_preset_and_the_filler_both_mean_whole_frames(preset: Preset) -> None:
     area = (Rectangle(0, 0, 40, 40),)
-    assert isinstance(region_of(preset, Where(hide=(), areas=area)), FigureOnGround)
-    figures = region_of(preset, Where(hide=(), areas=area, whole_frame=True))
-    assert isinstance(figures, FigureOnGround)
-    assert figures.parts == area, "the whole frame is replaced anyway"
-    nothing = region_of(preset, Where(hide=(), whole_frame=True))
-    assert isinstance(nothing, FigureOnGround)
-    assert isinstance(nothing.parts[0], WholeFrame)
+    for where in (Where(hide=(), areas=area), Where(hide=(), areas=area, whole_frame=True)):
+        method = motionveil.build_obfuscator(where=where, preset=preset)
+        (explained,) = method.explain(clips_of(film()[0]))
+        assert (explained.opacity == 1).all()
+        assert {np.count_nonzero(each) for each in explained.original.what or ()} == {40 * 40}  # type: ignore[arg-type]
 
 
 def test_only_this_filler_draws_a_ground() -> None:
@@ -265,7 +253,6 @@ def test_on_the_command_line(run: Run, tmp_path: Path) -> None:
         assert (code, errors) == (0, "")
         told = json.loads((tmp_path / f"{name}.mkv.json").read_text())["settings"]
         assert told["filler"].startswith("FigureAndGround(")
-        assert told["region"].startswith("FigureOnGround(TemplateSaliency(")
         # Nobody is in it: all is ground, and nothing of the film is left.
         made = read(target)[0]
         assert made.shape == (6, HEIGHT, WIDTH, 3)

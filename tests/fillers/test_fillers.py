@@ -15,7 +15,7 @@ from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, UInt8Array
 from motionveil.fillers import FILLERS, Filler
 from motionveil.noise import STATISTICS
-from motionveil.obfuscation.factory import make_filler
+from motionveil.obfuscation.tables import make_filler
 
 from ..cli.test_commands import Run, run
 from ..conftest import textured

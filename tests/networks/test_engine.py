@@ -20,10 +20,10 @@ from torch import nn
 from motionveil import ops
 from motionveil._core.errors import DependencyError, OptionError, WeightsError
 from motionveil._core.types import Float32Array
-from motionveil.networks.features import ENCODER_PATH, ViTEncoder
 from motionveil.networks.engine import ENGINES, FileSource, ModuleSource, load_network, read_checkpoint, read_vector
 from motionveil.networks.engine.openvino import import_openvino
 from motionveil.networks.engine.quantize import quantised
+from motionveil.networks.features import ENCODER_PATH, ViTEncoder
 from motionveil.networks.vit import DescriptorTransformer
 
 from ..golden.random_vit import NARROW, random_vit

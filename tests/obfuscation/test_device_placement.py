@@ -18,33 +18,20 @@ import pytest
 
 import motionveil
 from motionveil import ops
-from motionveil._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Point, UInt8Array
-from motionveil.networks.features import DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
+from motionveil._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Point, Region, UInt8Array
 from motionveil.fillers import FigureAndGround, MotionNoise
 from motionveil.flow import DISFlow, FlowEstimator, RAFTFlow, with_motion
+from motionveil.networks.features import DescriptorGrid, FeatureExtractor, PartsEncoder, ViTEncoder
 from motionveil.noise import Transport
 from motionveil.obfuscation.obfuscators import Explained, Selective, gpu_of, on_device, on_host
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.pipeline import obfuscation as pipeline
-from motionveil.regions import (
-    Corrected,
-    Coverage,
-    Difference,
-    FigureOnGround,
-    Intersection,
-    Inverse,
-    Pick,
-    Polygon,
-    Rectangle,
-    Region,
-    Strength,
-    TemplateSaliency,
-    Union,
-    WholeFrame,
-)
+from motionveil.rendering.areas import Polygon, Rectangle, WholeFrame
+from motionveil.rendering.selection import Selection, Where
+from motionveil.selective.saliency import Coverage, TemplateSaliency
 
 from ..conftest import BRIGHT, DARK, ROOT, clips_of, textured
-from ..models.test_raft import shapes, tensors
+from ..networks.test_raft import shapes, tensors
 from ..pipeline.test_obfuscation import read, write
 
 torch = pytest.importorskip("torch", reason="tensors need torch: pip install 'motionveil[torch]'")
@@ -100,25 +87,23 @@ def video() -> UInt8Array:
     return np.stack(frames).astype(np.uint8)
 
 
-EVERYTHING = Coverage(
-    thresholds=(0.3, 0.8), margin=0.03, hold=0.1, keyframe_every=3, between="mixed", recheck=0.2, match_first=True
-)
+EVERYTHING = Coverage(thresholds=(0.3, 0.8), margin=0.03, keyframe_every=3, recheck=0.2, match_first=True)
 REGIONS: dict[str, Region] = {
     "whole_frame": WholeFrame(),
     **{
-        name: TemplateSaliency(Brightness(), [BRIGHT, DARK], coverage=coverage, checker=Swirl())
+        name: TemplateSaliency(Brightness(), [BRIGHT, DARK], coverage=coverage)
         for name, coverage in {**{n: p.coverage for n, p in PRESETS.items()}, "everything": EVERYTHING}.items()
     },
 }
-EVERYONE = TemplateSaliency(Brightness(), [BRIGHT], coverage=EVERYTHING, checker=Swirl())
-REGIONS["combined"] = Difference(
-    Strength(
-        Union(
-            Corrected(EVERYONE, Pick(44, 48, 0.04)), Intersection(Inverse(EVERYONE), Rectangle(9, 9, "50%", 30, 0.1))
-        ),
-        0.9,
+EVERYONE = TemplateSaliency(Brightness(), [BRIGHT], coverage=EVERYTHING)
+REGIONS["combined"] = Selection(
+    Where(
+        inverse=True,
+        only_in=(Rectangle(9, 9, "50%", 30, 0.1),),
+        except_areas=(Polygon(((5, 5), (60, 9), (20, 60))),),
+        strength=0.9,
     ),
-    Polygon(((5, 5), (60, 9), (20, 60))),
+    saliency=EVERYONE,
 )
 
 
@@ -167,7 +152,7 @@ def test_tensors_give_what_arrays_give(
 
 @pytest.mark.parametrize("device", DEVICES)
 def test_figures_on_a_ground_are_the_same_on_tensors(device: str, video: UInt8Array) -> None:
-    method = Selective(FigureOnGround(EVERYONE), FigureAndGround(seed=4), Swirl())
+    method = Selective(Selection(Where(), saliency=EVERYONE, on_ground=True), FigureAndGround(seed=4), Swirl())
     arrays, moved = both(method, clips_of(video, [5, 1, 6]), device)
     assert all((each.opacity == 1).all() for each in moved)
     difference = np.abs(joined(e.obfuscated for e in arrays).astype(int) - joined(e.obfuscated for e in moved))
@@ -271,7 +256,7 @@ def test_copies_are_seen() -> None:
 def test_nothing_is_copied_from_the_gpu_but_what_decides(
     coverage: Coverage, transport: Any, allowed: dict[str, int], video: UInt8Array
 ) -> None:
-    region = TemplateSaliency(Brightness(), [BRIGHT, DARK], coverage=coverage, checker=Swirl())
+    region = TemplateSaliency(Brightness(), [BRIGHT, DARK], coverage=coverage)
     method = Selective(region, MotionNoise(transport=transport, seed=4), Swirl())
     clips = list(on_device(clips_of(video, [4, 4, 4]), "cpu"))
     with Copies() as copies:
@@ -301,7 +286,7 @@ def test_figures_on_a_ground_are_drawn_where_the_frames_lie(video: UInt8Array, m
     monkeypatch.setattr(ops, "to_host", lambda array: rng.random(tuple(array.shape), np.float32) * 255)
     monkeypatch.setattr(torch.Tensor, "__float__", lambda tensor: 0.1)
     monkeypatch.setattr(torch.Tensor, "__bool__", lambda tensor: True)
-    method = Selective(FigureOnGround(EVERYONE), FigureAndGround(seed=4), Swirl())
+    method = Selective(Selection(Where(), saliency=EVERYONE, on_ground=True), FigureAndGround(seed=4), Swirl())
     for explained in method.explain(on_device(clips_of(video[:7], [3, 4]), "meta")):
         assert ops.device_of(explained.obfuscated.frames) == "meta"
 

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from motionveil.detection.templates import built_in_library
 from motionveil.obfuscation.presets import Preset, get_preset
 from motionveil.obfuscation.settings_warnings import weaknesses
+from motionveil.selective.templates import built_in_library
 from motionveil.video import Encoding
 
 SECURE, PAPER = get_preset("secure"), get_preset("paper")

@@ -12,7 +12,8 @@ import motionveil
 from motionveil import Networks, obfuscate_frames, obfuscate_image, open_video
 from motionveil._core.types import UInt8Array
 from motionveil.fillers import SolidColour
-from motionveil.regions import Rectangle, Where
+from motionveil.rendering.areas import Rectangle
+from motionveil.rendering.selection import Where
 
 from ..conftest import textured
 from .test_obfuscation import read, write

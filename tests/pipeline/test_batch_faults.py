@@ -24,7 +24,7 @@ from motionveil.outputs.output_paths import plan
 from motionveil.pipeline.batch import BatchCallbacks, BatchResult, run_batch
 from motionveil.pipeline.jobs import BatchSettings, Job, Outcome, TemporaryError
 from motionveil.pipeline.runner import BatchProgress, OnProgress
-from motionveil.regions import Rectangle
+from motionveil.rendering.areas import Rectangle
 
 from ..conftest import textured
 from .test_obfuscation import read, write

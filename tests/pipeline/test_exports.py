@@ -18,7 +18,7 @@ from motionveil import drawing
 from motionveil._core.errors import OptionError, OutputError
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.drawing import colour_wheel, flow_colours
-from motionveil.obfuscation.factory import Networks
+from motionveil.obfuscation.networks import Networks
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.pipeline.exports import Export, flo_bytes, has_export, has_saliency, write_export, write_saliency
 from motionveil.pipeline.runner import Window

@@ -19,7 +19,7 @@ from motionveil.flow import DISFlow
 from motionveil.obfuscation.obfuscators import Selective
 from motionveil.obfuscation.presets import PRESETS
 from motionveil.outputs.output_paths import output_for, plan
-from motionveil.regions import TemplateSaliency
+from motionveil.selective.saliency import TemplateSaliency
 
 from ..conftest import BRIGHT, BrightnessExtractor, ConstantFlow, clips_of, textured
 

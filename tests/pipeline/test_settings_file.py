@@ -9,7 +9,7 @@ import pytest
 
 from motionveil._core.errors import InputError, OptionError
 from motionveil.pipeline.settings_file import PROJECT_FORMAT, Settings, read_settings
-from motionveil.regions import Rectangle
+from motionveil.rendering.areas import Rectangle
 
 from ..cli.test_commands import Run, run
 

@@ -11,7 +11,7 @@ import pytest
 from motionveil._core.errors import InputError, OptionError
 from motionveil._core.types import UInt8Array
 from motionveil.pipeline.shape_following import follow_on, follow_shape
-from motionveil.regions import MovingShape, Rectangle, ShapeStep
+from motionveil.rendering.areas import MovingShape, Rectangle, ShapeStep
 
 from ..conftest import textured
 from .test_obfuscation import write

@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 import pytest
 
-from motionveil.detection.people import DETECTOR_PATH, decoded
 from motionveil.networks.engine import FileSource, load_network
+from motionveil.networks.segmenter import DETECTOR_PATH, decoded
 
 torch = pytest.importorskip("torch")
 

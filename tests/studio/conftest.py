@@ -17,6 +17,7 @@ from typing import Any
 import numpy as np
 import pytest
 
+from motionveil import Networks
 from motionveil._core.types import UInt8Array
 
 from ..conftest import ROOT, textured
@@ -115,7 +116,7 @@ class Visitor:
 def _networks_are_loaded_once() -> Iterator[None]:
     """All studios of the tests look at frames with the same networks."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(preview, "_networks_of", lru_cache(2)(preview._networks_of))
+        patch.setattr(preview, "Networks", lru_cache(2)(Networks))
         yield
 
 

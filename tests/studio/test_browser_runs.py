@@ -15,13 +15,14 @@ from typing import Any
 import numpy as np
 import pytest
 
-from motionveil.people import KnownPeople
+from motionveil import analyse, drawing
 from motionveil.pipeline.people_list import Appearance
 from motionveil.pipeline.worker_process import WorkerProcess
-from motionveil.regions import Rectangle
-from motionveil.studio.cast import keep_cast
+from motionveil.rendering.areas import Rectangle
+from motionveil.studio.cast import SCENE
 from motionveil.studio.workspace import Project, Workspace
 
+from ..analysis.world import ColourFinder, ColourNetworks
 from ..cli.test_commands import Run, run
 from ..pipeline.test_obfuscation import write
 from .conftest import ONLY_AN_AREA, Start, Visitor, moving
@@ -139,7 +140,12 @@ def test_moments_are_looked_at(screen: Screen, start: Start, film: Path, tmp_pat
             Appearance(number, 0.1 * number, 0.4, 0.2, (20, 20, 30, 40), np.zeros((9, 9, 3), np.uint8))
             for number in (1, 2)
         ]
-        keep_cast(workspace.people_folder(project), KnownPeople(), people)
+        analyse(
+            film, workspace.people_folder(project) / SCENE, networks=ColourNetworks(ColourFinder(lambda _: 0))
+        ).close()
+        for person in people:
+            drawing.write_image(workspace.people_folder(project) / f"{person.number}.jpg", person.picture)
+        (workspace.people_folder(project) / "people.json").write_text(json.dumps([each.as_record() for each in people]))
         record["people"] = "found"
         record["runs"] = [
             {

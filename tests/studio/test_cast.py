@@ -5,20 +5,18 @@ from __future__ import annotations
 import io
 import time
 import zipfile
-from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pytest
 
-from motionveil.pipeline.people_list import list_people
-from motionveil.regions import Where
-from motionveil.studio.cast import keep_cast, read_cast
+from motionveil import OptionError
+from motionveil.rendering.selection import Where
+from motionveil.studio.cast import Cast
 
-from ..people.test_tracks import World
+from ..analysis import world
 from ..pipeline.test_obfuscation import read, write
-from ..pipeline.test_people_list import film as film_of
-from ..pipeline.test_people_list import known_of
 from .conftest import ONLY_AN_AREA, Visitor, moving
 from .test_projects import picture
 
@@ -40,7 +38,7 @@ def test_what_is_shown_before_is_what_is_made(studio: Visitor, juggler: Path, tm
     place = f"/api/projects/{project['id']}"
     assert studio.ask(f"{place}/people").status == 404
     (person,) = people_in(studio, project)
-    assert (person["number"], person["start"], person["lost"], person["met"]) == (1, 0, None, {})
+    assert (person["number"], person["start"], person["met"]) == (1, 0, {})
     assert picture(studio.ask(f"{place}/people/1").body).ndim == 3
     assert studio.ask(f"{place}/people/2").status == 404
     ((left, top, width, height),) = [each["box"] for each in studio.ask(f"{place}/people?time=0.1").json]
@@ -66,18 +64,6 @@ def test_what_is_shown_before_is_what_is_made(studio: Visitor, juggler: Path, tm
     before, _ = read(played)
     np.testing.assert_array_equal(made, before)
     assert np.abs(made[5].astype(int) - results["only"])[body].mean() < 12
-
-
-def test_a_moment_concerns_somebody_visible_only_while_they_are_certain(tmp_path: Path) -> None:
-    """Two people in the same clothes meet. From then on, both are hidden if one of them is."""
-    known = known_of(World(lambda t: 200, lambda t: 200 + 4 * max(0, abs(t - 45) - 10)), 90)
-    keep_cast(tmp_path / "people", known, list_people(film_of(tmp_path / "film.mp4", 90), people=known))
-    cast, box = read_cast(tmp_path / "people"), (184, 10, 32, 100)
-    assert list(cast.people[1].met) == [2]
-    for where in (Where(only_people=(2,)), Where(keep_people=(1,))):
-        assert cast.person_in(box, Fraction(0), where) == (1, True)
-        assert cast.person_in(box, Fraction(7, 2), where) == (1, False)
-    assert cast.person_in(box, Fraction(7, 2), Where(keep_people=(1, 2))) == (1, True)
 
 
 def test_a_run_does_not_wait_for_the_search(studio: Visitor, tmp_path: Path, rng: np.random.Generator) -> None:
@@ -117,3 +103,12 @@ def test_many_videos_are_set_alike_and_downloaded_at_once(studio: Visitor, film:
         run = studio.ask(place).json["runs"][0]["id"]
         result = studio.ask(f"{place}/runs/{run}/result").body
         assert result in [archive.read(name) for name in archive.namelist()]
+
+
+def test_numbers_are_translated_to_another_scene_of_the_video() -> None:
+    frames = world.film(30, (world.RED, lambda t: 50), (world.BLUE, lambda t: 200 if t > 5 else None))
+    everybody = world.scene_of(frames)
+    fewer = world.scene_of(frames, world.ColourFinder(lambda left: 0.9 * (left > 100)))
+    assert Cast(fewer, {}).translated(Where(keep_people=(1,)), everybody).keep_people == (2,)
+    with pytest.raises(OptionError, match="person 1 is not found"):
+        Cast(everybody, {}).translated(Where(keep_people=(1,)), fewer)

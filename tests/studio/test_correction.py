@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 import pytest
 
+from motionveil import analyse
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Point
 from motionveil.networks.features import PartsEncoder
-from motionveil.ops import Mask
-from motionveil.studio.preview import false_detection, missed_person
+from motionveil.studio.cast import SCENE, find_cast, read_cast
+from motionveil.studio.preview import Previewer, missed_person
+from motionveil.studio.workspace import Workspace
 
+from ..analysis import world
 from ..conftest import textured
-from ..pipeline.test_obfuscation import write
-from ..pipeline.test_shape_following import scene
 
 
 def test_where_nobody_is_seen_a_box_of_a_usual_size_is_taken(rng: np.random.Generator) -> None:
@@ -32,21 +34,15 @@ def test_where_nobody_is_seen_a_box_of_a_usual_size_is_taken(rng: np.random.Gene
         missed_person(image, Point(160, 60), PartsEncoder())
 
 
-def test_nobody_is_left_out_from_where_it_was_found_first(tmp_path: Path, rng: np.random.Generator) -> None:
-    film = write(tmp_path / "film.mp4", scene(rng, 40, speed=2))
-
-    def found_at(x: float, y: float, time: float) -> Mask | None:
-        """It is found from 0.3 s on."""
-        left = round(20 + 2 * 25 * time)
-        if time < 0.3 or not (left <= x < left + 24 and 40 <= y < 72):
-            return None
-        mask = np.zeros((120, 160), bool)
-        mask[40:72, left : left + 24] = True
-        return mask
-
-    pick = false_detection(film, 95.0, 50.0, 1.36, found_at)
-    assert pick.time == pytest.approx(0.36)
-    assert (pick.x, pick.y) == pytest.approx((45, 50), abs=2)
-    assert pick.end is None
-    with pytest.raises(OptionError, match="nothing is hidden"):
-        false_detection(film, 5.0, 5.0, 1.36, found_at)
+def test_a_false_detection_is_left_out_from_where_it_was_found_first(tmp_path: Path) -> None:
+    frames = world.film(40, (world.RED, lambda t: 20 + 2 * t if t >= 9 else None))
+    with Workspace.open(tmp_path / "workspace") as workspace:
+        project = replace(workspace.add_path(world.written(tmp_path / "film.mkv", frames)), people="found")
+        folder, source = workspace.people_folder(project), workspace.source(project)
+        analyse(source, folder / SCENE, networks=world.ColourNetworks()).close()
+        find_cast(source, folder, on_progress=print)
+        pick = Previewer(workspace).false_detection(project, 95.0, 50.0, 1.36)
+        assert (pick.time, pick.end) == (0.36, None)
+        assert not world.covered(frames, read_cast(folder).scene, leave_out=(pick,)).any()
+        with pytest.raises(OptionError, match="nothing is hidden"):
+            Previewer(workspace).false_detection(project, 5.0, 5.0, 1.36)

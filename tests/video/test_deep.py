@@ -16,7 +16,7 @@ from motionveil._core.types import Colours, UInt16Array
 from motionveil.fillers import Filler, MotionNoise, SolidColour
 from motionveil.flow import DISFlow
 from motionveil.obfuscation.obfuscators import Selective
-from motionveil.regions import Rectangle
+from motionveil.rendering.areas import Rectangle
 from motionveil.video import Encoding, VideoWriter, cover, open_source, probe
 from motionveil.video.colour import HLG, PQ, hlg_to_scene, nits_to_pq, pq_to_nits, scene_to_hlg, to_deep
 

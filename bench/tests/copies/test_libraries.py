@@ -104,7 +104,7 @@ def test_parts_that_are_seen_nowhere_end_nothing(
     preparation, sources = _preparation(actors, tmp_path, paper)
     assert _region(preparation, sources[0]) == "TemplateSaliency(torso)"
     preparation.own["hair"] = replace(paper, where=Where(hide=("hair",)))
-    assert _region(preparation, sources[0], "hair") == "Inverse(WholeFrame())"
+    assert _region(preparation, sources[0], "hair") == "Nothing()"
     assert preparation.prepare(sources[0], "hair").exists()
 
 

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import IidNoise, InputError, Inverse, OptionError, Selective, Strength, open_source
+from motionveil import IidNoise, InputError, OptionError, Selective, open_source
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation
 from motionveil_bench.copies.preparation import Preparation
 from motionveil_bench.copies.selections import External, counterpart, read_selective
@@ -27,7 +27,7 @@ def _read(**table: object) -> Obfuscation:
 
 def test_all_that_the_published_evaluation_can_do() -> None:
     half = _read(whole_frame=True, strength=0.5, fill="motion_noise", statistics="uniform")
-    assert isinstance(half.make(half.networks(), lambda: None).region, Strength)
+    assert getattr(half.make(half.networks(), lambda: None).region, "where").strength == 0.5  # noqa: B009
     background = _read(hide=["person"], inverse=True, fill="solid", fill_options={"colour": "black"})
     assert background.where.inverse
     assert background.preset.filler == "solid"
@@ -88,7 +88,7 @@ def test_masks_from_a_folder(actors: Procedural, tmp_path: Path) -> None:
     method = preparation.method("mine", sources[0])
     assert isinstance(method, Selective)
     region = method.region
-    assert isinstance(region, Inverse)
+    assert getattr(region, "where").inverse  # noqa: B009
     assert "MaskVideo" in repr(region)
     with open_source(preparation.prepare(sources[0], "mine")) as shown:
         frames = next(iter(shown)).frames

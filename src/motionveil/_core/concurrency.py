@@ -94,23 +94,6 @@ def fork(items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
     return tuple(branch(buffer) for buffer in buffers)
 
 
-def one_ahead(function: Callable[[Item], Result], items: Iterable[Item]) -> Iterator[tuple[Item, Result]]:
-    """Yield each item with its result, while another thread computes the next result.
-
-    Items are read in the caller's thread, so that they may come from `fork`. Calls never overlap, and are in order.
-    """
-    given, pending = queue.SimpleQueue[tuple[Item] | None](), deque[Item]()
-    with Stages() as stage:
-        stage.on_stop(lambda: given.put(None))
-        results = stage(function(*each) for each in iter(given.get, None))
-        for item in items:
-            given.put((item,))
-            pending.append(item)
-            if len(pending) > 1:
-                yield pending.popleft(), next(results)
-        yield from zip(pending, results, strict=False)
-
-
 class Stages:
     """Runs each step of a job in its own thread; a context manager that stops them all.
 

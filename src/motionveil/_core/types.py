@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import IntEnum
 from fractions import Fraction
@@ -122,36 +122,24 @@ class Part(IntEnum):
     OBJECT = 9  # found by an object detector
 
 
-STRANGER = 0
-"""Among the `rivals` of a person: somebody who has no number."""
-
-
-class Person(NamedTuple):
-    """A person in a frame.
+class Silhouette(NamedTuple):
+    """A hidden person in a frame, on a grid of cells that spans it.
 
     Attributes:
-        number: From 1, unique in the video. It stays the same while they are tracked, see `people.identity`.
-        joints: (33, 4) float32: x, y and z in pixels of the frame, and visibility in [0, 1], 0 for estimated joints.
-            Smaller z is nearer to the camera. The 33 joints are those of BlazePose in its order, from the nose to the
-            toes.
-        outlines: Their visible parts just before and just after this frame: polygons (n, 2), x and y in pixels of the
-            frame. Empty if unknown.
-        stand_in: (33, 4) float32, joints to draw instead of `joints`; None to draw those.
-        has_pose: Whether joints were found. If not, they are those of somebody who stands upright in their box.
-        rivals: People with whom they may have been exchanged since they were last recognised: pairs of a number and
-            the latest time at which that may have happened, in seconds.
-        lookalikes: Numbers of earlier people who may be the same person, for example before a cut.
-        is_recognised: Whether they are detected, and have their usual colours.
+        number: From 1, unique in the video.
+        box: Left, top, right and bottom of the maps below, in cells.
+        grid: The (rows, columns) of the whole grid.
+        shares: (h, w) float32, how certainly each cell shows them, from 0 to 1.
+        parts: (h, w) uint8: from 1, the index of one of `BODY_PARTS`; 0 outside.
+        keypoints: (22, 3) float32 in cells, see `Detection`; None if unknown.
     """
 
     number: int
-    joints: Float32Array
-    outlines: tuple[Float32Array, ...] = ()
-    stand_in: Float32Array | None = None
-    has_pose: bool = True
-    rivals: tuple[tuple[int, float], ...] = ()
-    lookalikes: frozenset[int] = frozenset()
-    is_recognised: bool = True
+    box: tuple[int, int, int, int]
+    grid: tuple[int, int]
+    shares: Float32Array
+    parts: UInt8Array
+    keypoints: Float32Array | None = None
 
 
 @dataclass(frozen=True, repr=False)
@@ -167,10 +155,7 @@ class Clip:
         opacity: (T, H, W) float32 in [0, 1], the opacity mask; None until a region sets it.
         what: For each frame, the `Part` that each cell shows, (h, w) uint8 on a grid that spans the frame; None if
             unknown.
-        people: For each frame, the people found by the person detector; None if it did not run.
-        hints: For each frame, that detector's boxes regardless of score, (n, 5) float32: x0, y0, x1, y1 in pixels, and
-            the score in [0, 1]. None if it did not run.
-        shown: For each frame, the numbers of the people who stay visible, and need no stand-in; None for nobody.
+        people: For each frame, the people who are hidden; None if they were not looked for.
 
     Raises:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
@@ -182,9 +167,7 @@ class Clip:
     flow_to_previous: tuple[DeviceFloats | None, ...] | None = None
     opacity: DeviceFloats | None = None
     what: tuple[UInt8Array | None, ...] | None = None
-    people: tuple[tuple[Person, ...], ...] | None = None
-    hints: tuple[Float32Array, ...] | None = None
-    shown: tuple[frozenset[int], ...] | None = None
+    people: tuple[tuple[Silhouette, ...], ...] | None = None
 
     def __post_init__(self) -> None:
         # The dtype is compared by name, so that tensors may replace arrays.
@@ -203,6 +186,22 @@ class Clip:
         t, h, w, _ = self.frames.shape
         when = f", {float(self.pts[0]):.3f}–{float(self.pts[-1]):.3f} s" if self.pts else ""
         return f"Clip(frames {self.start}–{self.start + t - 1}, {w}x{h}{when})"
+
+
+class Region(Protocol):
+    """Where to replace pixels. Holds settings only; the state for one video lives in the generator of `stream`.
+
+    Example:
+        ```
+        region: Region = Rectangle(0, 0, 200, 80)
+        ```
+    """
+
+    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+        """Opacity masks (T, H, W) float32 for each clip (with `flow_to_previous`): 0 keeps pixels, 1 replaces them.
+
+        May read some frames ahead.
+        """
 
 
 @dataclass(frozen=True)
@@ -248,3 +247,5 @@ class VideoInfo:
     """Start of the read window, in seconds; time 0 of the output."""
     colours: Colours | None = None
     """Set for video with more than 8 bits, high dynamic range or a wide gamut; frames are always 8-bit BT.709."""
+    is_spherical: bool = False
+    """True for 360° video in equirectangular projection, whose left and right edges meet."""

@@ -17,7 +17,7 @@ from ..networks.pose import PoseEstimator
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import FRINGE, PERSON, Box, Detection, Keyframe, Mask, Track, union
 from ..scene.storage import Scene
-from .keyframes import Frame, changes, frames_of, places_of, stretches_of, unexplained
+from .keyframes import Frame, changes, frames_of, owners_of, places_of, stretches_of, unexplained
 from .landmarks import with_colours, with_keypoints
 from .opinion import Opinion
 from .people import PeopleFinder, joined_at_seam
@@ -29,12 +29,12 @@ from .tuning import Tuning
 
 @dataclass(frozen=True, eq=False)
 class _Look:
-    """What the networks have seen in a frame. covered: the cells of people."""
+    """What the networks have seen in a frame. owners: see `owners_of`."""
 
     frame: Frame
     opinion: Opinion | None
-    detections: Sequence[Detection]
-    covered: Mask
+    detections: tuple[Detection, ...]
+    owners: UInt8Array
 
 
 @dataclass(frozen=True, eq=False)
@@ -61,7 +61,10 @@ class Analyser:
     wraps: bool = False
 
     def record(self, clips: Iterable[Clip], scene: Scene) -> Iterator[int]:
-        """Analyse a video into a scene, after the keyframes that it has. Yields the number of frames that are done."""
+        """Analyse a video into a scene, after the keyframes that it has. Then call `refine`.
+
+        Yields the number of frames that are done.
+        """
         tracker, done = Tracker(self.tuning), -1
         for keyframe in scene.keyframes():
             done = tracker(keyframe).index
@@ -70,7 +73,6 @@ class Analyser:
         for keyframes in self._tracked(frames, tracker, done):
             scene.add(keyframes)
             yield keyframes[-1].index + 1
-        refine(scene, self.tuning)
 
     def live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         """Yield the refined keyframes of a video that can be read only once, about a second late.
@@ -79,7 +81,7 @@ class Analyser:
         """
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
         tracked = chain.from_iterable(self._tracked(frames_of(clips, tuning), Tracker(tuning)))
-        windows, firsts = fork(_with_future(summarise(tracked, summaries), tuning.look_ahead))
+        windows, firsts = fork(_with_future(summarise(tracked, summaries, tuning), tuning.look_ahead))
         for window, keyframe in zip(windows, carried((each[0] for each in firsts), summaries, tuning), strict=True):
             *_, keyframe = carried(reversed([keyframe, *window[1:]]), summaries, tuning, backwards=True)
             present = {each.track: summaries[each.track] for each in keyframe.detections}
@@ -95,49 +97,56 @@ class Analyser:
             yield numbered(replace(keyframe, detections=kept), summaries, tuning)
 
     def _tracked(self, frames: Iterable[Frame], tracker: Tracker, done: int = -1) -> Iterator[list[Keyframe]]:
-        """Yield the keyframes of each stretch of frames. done: the index of a first frame that is a keyframe already."""
+        """Yield the keyframes of each stretch of frames. done: the index of a first frame that is recorded already."""
         last: _Look | None = None
-        reference = np.zeros((1, 1), np.uint8)
         starts = (replace(frame, flow=None) if frame.index == done else frame for frame in frames)
         for stretch in stretches_of(starts, self.tuning):
             if last is None or stretch[0].flow is None:
                 last = self._look(stretch[0])
                 reference = last.frame.grey
-                first = Keyframe(last.frame.index, (last.frame.time,), None, last.covered ^ last.covered, (*last.detections,))
-                yield from [[tracker(first)]] if first.index > done else ()
+                if last.frame.index > done:
+                    unchanged = np.zeros(reference.shape, bool)
+                    yield [tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))]
                 continue
             onwards = displacements(_flows(stretch))[1][0]
-            end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, last.covered.shape))
+            end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, reference.shape))
             keyframes = []
             for look in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= look.frame.index]
-                flows, covered = _flows(steps), last.covered | look.covered
-                changed, reference = changes(look.frame.grey, reference, displacements(flows)[0][-1], covered, self.tuning)
+                flows, people = _flows(steps), (last.owners | look.owners) > 0
+                backwards = displacements(flows)[0][-1]
+                changed, reference = changes(look.frame.grey, reference, backwards, people, self.tuning)
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
-                keyframes.append(tracker(Keyframe(look.frame.index, times, flows, changed, (*look.detections,), is_fading)))
+                keyframes.append(tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading)))
                 last = look
             yield keyframes
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
-        """Look at frames between two keyframes, until all are explained. frames: those after the first, with the last."""
+        """Look at frames between two keyframes, until all are explained. frames: those after the first keyframe."""
         if len(frames) < 2:
             return []
-        to_first, to_last = (flows[1:-1] for flows in displacements(_flows(frames)))
+        to_first, to_last = displacements(_flows(frames))
+        both = (first.frame, *frames)
+
+        def check(index: int) -> tuple[Mask, bool]:
+            sides = (first, to_first[index]), (last, to_last[index])
+            return unexplained(both[index], [(each.frame.grey, each.owners, flow) for each, flow in sides], self.tuning)
+
         # A millisecond allows for rounded times.
         is_long = last.frame.time - first.frame.time > self.tuning.keyframe_seconds + 1e-3 or len(frames) > self.every
-        new = {}
-        for index in [len(frames) // 2 - 1] if is_long else range(len(frames) - 1):
-            sides = (first, to_first[index]), (last, to_last[index])
-            new[index] = unexplained(frames[index], [(a.frame.grey, a.covered, flow) for a, flow in sides], self.tuning)
-        index = max(new, key=lambda index: np.count_nonzero(new[index]))
-        if not is_long and not new[index].any():
-            return []
-        opinion, places, grid = None, places_of(new[index], self.tuning.close_looks), first.covered.shape
-        if first.opinion and last.opinion and new[index].mean() < self.tuning.unexplained_share:
-            opinion = Opinion.between([(first.opinion, to_first[index]), (last.opinion, to_last[index])], new[index])
+        checks = {} if is_long else {index: check(index) for index in range(len(both))}
+        index = len(frames) // 2
+        if checks and not any(is_gone for _, is_gone in checks.values()):
+            index = max(range(1, len(frames)), key=lambda index: np.count_nonzero(checks[index][0]))
+            if not checks[index][0].any():
+                return []
+        new = (checks.get(index) or check(index))[0]
+        opinion, places, grid = None, places_of(new, self.tuning.close_looks), first.owners.shape
+        if first.opinion and last.opinion and new.mean() < self.tuning.unexplained_share:
+            opinion = Opinion.between([(first.opinion, to_first[index]), (last.opinion, to_last[index])], new)
         expected = [*_moved(first.detections, -to_first[index], grid), *_moved(last.detections, -to_last[index], grid)]
-        look = self._look(frames[index], opinion, [*expected, *places])
-        return [*self._between(first, frames[: index + 1], look), look, *self._between(look, frames[index + 1 :], last)]
+        look = self._look(both[index], opinion, [*expected, *places])
+        return [*self._between(first, frames[:index], look), look, *self._between(look, frames[index:], last)]
 
     def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
@@ -151,13 +160,13 @@ class Analyser:
             people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
             people = [each if self.pose is None else with_keypoints(each, picture, self.pose) for each in people]
         things = [each for finder in self.things for each in finder(image)]
-        return _Look(frame, opinion, [*people, *things], union(people, grid))
+        return _Look(frame, opinion, (*people, *things), owners_of(people, grid))
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:
     """Complete a scene whose keyframes are tracked."""
     summaries, shots, grid = dict[int, Summary](), list[tuple[float, float]](), (1, 1)
-    for keyframe in summarise(scene.keyframes(), summaries):
+    for keyframe in summarise(scene.keyframes(), summaries, tuning):
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)

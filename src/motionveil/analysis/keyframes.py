@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
@@ -12,11 +13,14 @@ from .. import ops
 from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
 from ..scene.motion import FLOW_STEPS, sampled, source_points, warped
-from ..scene.scene import Box, Mask, grid_of
+from ..scene.scene import Box, Detection, Mask, grid_of, slices
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
+_FADE = 5  # frames over which a slow dissolve is measured, in each direction
 _MAX_STRETCH = 32  # frames, which bounds the memory at any frame rate
+
+Neighbour = tuple[UInt8Array, UInt8Array, Float32Array]  # a keyframe's luma, its `owners_of`, and the flow to it
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,31 +37,29 @@ class Frame:
 
 def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
-    before, last_change = None, None
+    recent = deque[UInt8Array](maxlen=2 * _FADE + 1)
     for clip in with_motion(clips, DISFlow().for_masks()):
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
         for index, (image, flow) in enumerate(zip(clip.frames, clip.flow_to_previous or (), strict=True)):
-            grey, motion, change = ops.to_host(ops.resize_grey(image, grid)), None, None
-            small = np.asarray(cv2.resize(grey.astype(np.float32), coarse[::-1], interpolation=cv2.INTER_AREA))
-            if flow is not None and before is not None:
-                motion = np.rint(ops.resize_flow(ops.to_host(flow), coarse) * FLOW_STEPS) / np.float32(FLOW_STEPS)
-                change = _without_gain(small - warped(before, motion), small)
-            is_fading = change is not None and last_change is not None and _is_steady(change, last_change, tuning)
+            grey, motion = ops.to_host(ops.resize_grey(image, grid)), None
+            if flow is None:
+                recent.clear()
+            else:
+                steps = np.rint(ops.resize_flow(ops.to_host(flow), coarse) * FLOW_STEPS)
+                motion = np.asarray(steps / FLOW_STEPS, np.float32)
+            recent.append(ops.resize_image(grey, (2 * coarse[0], 2 * coarse[1])))
+            triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
+            is_fading = any(_is_mix(*triple, tuning) for triple in triples)
             yield Frame(clip.start + index, float(clip.pts[index]), image, grey, motion, is_fading)
-            before, last_change = small, change
 
 
-def _without_gain(change: Float32Array, picture: Float32Array) -> Float32Array:
-    """The part of a change (h, w) that no change of exposure explains."""
-    change, picture = change - change.mean(), picture - picture.mean()
-    return np.asarray(change - picture * (change * picture).sum() / ((picture**2).sum() + 1), np.float32)
-
-
-def _is_steady(change: Float32Array, before: Float32Array, tuning: Tuning) -> bool:
-    """Whether most of the picture changes in the same way twice, as in a dissolve."""
-    agreement = float((np.sign(change) * np.sign(before)).mean())
-    return agreement >= tuning.fading_steadiness and float(np.median(np.abs(change))) >= tuning.fading_level
+def _is_mix(first: UInt8Array, middle: UInt8Array, last: UInt8Array, tuning: Tuning) -> bool:
+    """Whether much of a picture (h, w) changes, and is halfway there in the middle, as in a dissolve."""
+    changed = differs(last, first, tuning.changed_level // 3)
+    step = last.astype(np.float32) - first
+    is_halfway = np.abs(middle - (first + step / 2)) < np.abs(step) / 5
+    return bool(changed.mean() >= tuning.fading_share and is_halfway[changed].mean() >= tuning.fading_purity)
 
 
 def stretches_of(frames: Iterable[Frame], tuning: Tuning) -> Iterator[list[Frame]]:
@@ -83,19 +85,31 @@ def differs(grey: UInt8Array, expected: UInt8Array, level: int) -> Mask:
     return np.asarray(cv2.max(above, below) > level)
 
 
-def unexplained(frame: Frame, neighbours: Sequence[tuple[UInt8Array, Mask, Float32Array]], tuning: Tuning) -> Mask:
-    """The cells of a frame that are not covered, and look like nothing that the networks have seen there.
+def unexplained(frame: Frame, neighbours: Sequence[Neighbour], tuning: Tuning) -> tuple[Mask, bool]:
+    """What the neighbouring keyframes do not explain in a frame.
 
-    neighbours: for each keyframe, its luma, the cells of its detections, and the flow from the frame to it.
+    Returns:
+        The cells outside of all people that look like nothing that was seen there, and whether somebody large is gone.
     """
-    new = np.ones(frame.grey.shape, bool)
-    for grey, covered, flow in neighbours:
+    new, is_gone = np.ones(frame.grey.shape, bool), False
+    for grey, owners, flow in neighbours:
         points = source_points(flow, grey.shape)
-        new &= differs(frame.grey, sampled(grey, points), tuning.unexplained_level)
-        new &= sampled(covered.view(np.uint8), points, nearest=True) == 0
+        is_other = differs(frame.grey, sampled(grey, points), tuning.unexplained_level)
+        moved = sampled(owners, points, nearest=True)
         # Beside whatever moves, flow drags the background along.
-        new &= covered | differs(frame.grey, grey, tuning.unexplained_level)
-    return np.asarray(cv2.morphologyEx(new.view(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)) > 0)
+        new &= is_other & (moved == 0) & ((owners > 0) | differs(frame.grey, grey, tuning.unexplained_level))
+        before, after = (np.bincount(each[::2, ::2].ravel(), minlength=256)[1:] for each in (owners, moved * ~is_other))
+        is_large = 4 * before >= tuning.large_share * owners.size
+        is_gone |= bool((after < (1 - tuning.abrupt_share) * before)[is_large].any())
+    return cv2.morphologyEx(new.view(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)) > 0, is_gone
+
+
+def owners_of(people: Sequence[Detection], grid: tuple[int, int]) -> UInt8Array:
+    """(rows, columns): 0 where nobody is, and another value for each person."""
+    owners = np.zeros(grid, np.uint8)
+    for index, person in enumerate(people):
+        owners[slices(person.box)][person.cells > 0] = 1 + index % 255
+    return owners
 
 
 def places_of(mask: Mask, count: int) -> list[Box]:
@@ -113,10 +127,11 @@ def changes(
     The reference (h, w) keeps what each cell looked like when it last changed, so that slow changes add up. flow: from
     the keyframe to the previous one. covered: its detections, which do not move with the camera.
     """
-    camera = camera_motion(flow, covered.astype(np.float32))
-    reference = reference if camera is None else warped(reference, camera)
     gain = float(np.median((grey[::8, ::8] + 1.0) / (reference[::8, ::8] + 1.0)))
     reference = np.asarray(cv2.convertScaleAbs(reference, alpha=gain), np.uint8)
     changed = differs(grey, reference, tuning.changed_level)
-    # Resampling blurs, so that a reference cannot follow a moving camera for long.
-    return changed, np.where(changed, grey, reference) if camera is None else grey
+    if (camera := camera_motion(flow, covered.astype(np.float32))) is not None:
+        moving = differs(grey, warped(reference, camera), tuning.changed_level)
+        if moving[~covered].sum() < changed[~covered].sum():
+            return moving, grey  # resampling blurs, so that a reference cannot follow a moving camera for long
+    return changed, np.where(changed | (cv2.absdiff(grey, reference) > 2 * tuning.changed_level), grey, reference)

@@ -15,6 +15,7 @@ from ..scene.motion import Map, sampled, source_points
 from ..scene.scene import FRINGE, HEAD, Box, Mask, slices
 
 _HEAD = 0.4  # probability of all parts of a head together from which a cell is labelled as one of them
+_CLEAR = 0.9  # probability that a close look does not overrule
 _UPRIGHT = 0.004  # share of a window that is counted as upright people, so that little evidence turns nothing
 
 
@@ -24,6 +25,7 @@ class Opinion(NamedTuple):
     Attributes:
         person: The probability of a person.
         bound: The most that it can be, given the uncertainty of outlines.
+        alone: The probability of a person whose outline the segmenter may not know.
         parts: The value of the likeliest part, see `Detection.cells`.
         up: (rows, columns, 2), see `PersonMaps`, weighted by the probability of a person.
         is_sharp: 1 where a close look has ruled out even small people, else 0.
@@ -31,6 +33,7 @@ class Opinion(NamedTuple):
 
     person: Float32Array
     bound: Float32Array
+    alone: Float32Array
     parts: UInt8Array
     up: Float32Array
     is_sharp: UInt8Array
@@ -40,26 +43,27 @@ class Opinion(NamedTuple):
         """The opinion of one look, on a grid of this shape."""
         is_head = maps.parts[..., np.array(HEAD) - 1].sum(2, keepdims=True) > _HEAD
         parts = (1 + (maps.parts + is_head * np.isin(np.arange(1, FRINGE), HEAD)).argmax(2)).astype(np.uint8)
-        bounds = maps.person, ops.dilate(maps.person, 1)
+        bounds = maps.person, ops.dilate(maps.person, 1), maps.person
         fields: Any = (resized(each, shape) for each in (*bounds, parts, maps.up * maps.person[..., None], 0 * parts))
         return cls(*fields)
 
     @classmethod
     def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], unknown: Mask) -> Opinion:
         """The opinion on a frame, from those on two others with the flow to them. It is open where `unknown`."""
-        points = [source_points(flow, unknown.shape) for _, flow in sides]
-        one, two = (
-            cls(*(sampled(each, at, nearest=True) for each in opinion))  # type: ignore[type-var]
-            for (opinion, _), at in zip(sides, points, strict=True)
-        )
+        one, two = (opinion._sampled(source_points(flow, unknown.shape)) for opinion, flow in sides)
         is_known = ~ops.dilate_mask(unknown, 6)
         return cls(
             np.minimum(one.person, two.person),
             np.where(is_known, np.maximum(one.bound, two.bound), np.float32(1)),
+            np.minimum(one.alone, two.alone),
             np.where(one.person >= two.person, one.parts, two.parts),
-            (one.up + two.up) / 2,
+            (one.up + two.up) * np.float32(0.5),
             np.maximum(one.is_sharp, two.is_sharp),
         )
+
+    def _sampled(self, points: Float32Array) -> Opinion:
+        fields: Any = (sampled(each, points, nearest=True) for each in self)
+        return Opinion(*fields)
 
     @property
     def grid(self) -> tuple[int, int]:
@@ -75,10 +79,18 @@ class Opinion(NamedTuple):
         fields: Any = (each.copy() for each in self)
         opinion = Opinion(*fields)
         old, new = opinion.within(box), [each[slices(box, window)] for each in close]
-        clear = old.person * (old.person >= 0.5)
+        clear = old.person * (old.person >= _CLEAR)
         old.person[:], old.bound[:] = np.maximum(clear, new[0]), np.maximum(clear, new[1])
-        old.parts[:], old.is_sharp[:] = new[2], old.person.max() < 0.5
+        old.parts[:] = new[3]
         return opinion
+
+    def without(self, box: Box) -> Opinion:
+        """A copy in which a close look has ruled out anybody new in a box."""
+        person, bound, alone, is_sharp = self.person.copy(), self.bound.copy(), self.alone.copy(), self.is_sharp.copy()
+        for each in (person[slices(box)], bound[slices(box)], alone[slices(box)]):
+            each[each < _CLEAR] = 0
+        is_sharp[slices(box)] = 1
+        return self._replace(person=person, bound=bound, alone=alone, is_sharp=is_sharp)
 
     def turns(self, window: Box | None = None) -> Float32Array:
         """The shares (4,) of the people in a window who are turned clockwise by 0 to 3 quarters."""
@@ -87,13 +99,6 @@ class Opinion(NamedTuple):
         masses = np.bincount(quarters, sine**2 + cosine**2, 4)
         masses[0] += _UPRIGHT * len(sine)
         return np.asarray(masses / masses.sum(), np.float32)
-
-    def pieces(self, mask: Mask, least: float) -> list[Box]:
-        """The boxes of the regions with at least this probability that lie mostly inside a mask."""
-        _, numbers, boxes, _ = cv2.connectedComponentsWithStats((self.person >= least).view(np.uint8))
-        inside = np.bincount(np.asarray(numbers).ravel(), mask.ravel()).tolist()
-        pieces = zip(boxes[1:].tolist(), inside[1:], strict=True)
-        return [(x, y, x + width, y + height) for (x, y, width, height, area), free in pieces if free > area / 2]
 
 
 def resized(values: Map, shape: tuple[int, ...]) -> Map:

@@ -2,32 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, reduce
 
-import cv2
 import numpy as np
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import UInt8Array
 from ..networks.boxes import box_iou
-from ..networks.dinov2 import PersonClassifier
+from ..networks.dinov2 import PATCH, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, grid_of, shared_cells, slices, union, whole
+from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, grid_of, shared_cells, slices, union, united, whole
 from .opinion import Opinion, resized
 
 PATCHES = 448  # of a look of DINOv2 at a whole frame
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
-_SMALL = 0.2  # of the short side: people who are smaller get a close look
+_CERTAIN = 0.65  # score from which nothing is added to a silhouette
+_SMALL, _MEDIUM = 0.2, 0.4  # of the short side: people who always get a close look, and the largest who may
 _CROP, _CROP_PATCHES, _CONTEXT = 128, 81, 1.7  # a close look: pixels, patches, and its side relative to the person
 _SMALLEST, _DETAIL = 40, 1080  # height of people whom the segmenter finds, and its usual short side at full resolution
+_MAX_ZOOM = 2.5  # by which whole frames are enlarged for a network
 _TRUST = 0.85  # weight of DINOv2's veto, for people who span enough of its patches
-_SPAN = (1.5, 4.0)  # roots of their area in patches, from which that weight rises, and at which it is reached
+_OWNED = 0.03  # least share of a cell for its owner
+_SPAN = (2.5, 5.0)  # their lengths in patches from which that weight rises, and at which it is reached
 _TURNED = 0.25  # share of the people in a frame that must be turned, for the segmenter to look at all of it turned
-_FAINT, _CLEAR = 0.15, 0.7  # DINOv2's probability for a close look, and for a person whom the segmenter misses
+_CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segmenter misses
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
 _PART, _HEAD_GAIN = 0.35, 1.5  # cosine from which the segmenter names the part, and the factor in favour of heads
 
@@ -71,39 +73,42 @@ class PeopleFinder:
             opinion: What DINOv2 saw in neighbouring frames. Then it does not run, nor does the pass at full resolution.
         """
         grid, is_thorough = grid_of(*frame.shape[:2]), opinion is None
-        opinion = opinion or self._opinion(frame, whole(grid), PATCHES)
+        side = min(self.side, round(_MAX_ZOOM * min(frame.shape[:2])))
+        patches = int(np.clip(frame.shape[0] * frame.shape[1] * (_MAX_ZOOM / PATCH) ** 2, 4, PATCHES))
+        opinion = opinion or self._opinion(frame, whole(grid), patches)
         shares, found = opinion.turns(), list[Detection]()
         for turn in sorted({0, *np.flatnonzero(shares >= _TURNED).tolist()}, key=lambda turn: -shares[turn]):
-            segmentation = self._segment(frame, whole(grid), turn, self.side)
+            segmentation = self._segment(frame, whole(grid), turn, side)
             people = _mixed(segmentation, opinion, whole(grid), self.thresholds)
-            found = _merged(found, [each for each in people if each.score >= _LEAST / 2])
-        found = _with_unclaimed(found, opinion, whole(grid), PATCHES, self.thresholds)
+            found = _merged(found, people)
+        found = _with_unclaimed(found, opinion, patches, self.thresholds)
         small = [each for each in found if max(each.cells.shape) < _SMALL * min(grid)]
         found, looked = [each for each in found if each not in small], np.zeros((0, 4), np.float32)
-        hints = [*(each.box for each in small), *places]
-        if is_thorough:
-            hints += [*self._distant(frame), *opinion.pieces(~union(found, grid), _FAINT)]
-        for box in hints:
+        for box in [*(each.box for each in small), *places, *(self._distant(frame) if is_thorough else ())]:
             if box_iou(np.array(box, np.float32), looked).max(initial=0) < 0.4 and not _is_taken(box, found):
                 looked = np.vstack([looked, np.array(box, np.float32)])
                 people, opinion = self._close_look(frame, box, opinion, is_thorough=is_thorough)
                 found = _merged(found, people)
-        return _merged(found, [each for each in small if each.score >= _SURE]), opinion
+        found = _merged(found, [each for each in small if each.score >= _SURE])
+        # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
+        certain = union((each for each in found if each.score >= _CERTAIN), grid)
+        return found, opinion._replace(alone=opinion.alone * ~certain)
 
     def _opinion(self, frame: UInt8Array, window: Box, patches: int) -> Opinion:
         """Let DINOv2 look at a window; again upright, if most people in it are not."""
         image, shape = _crop(frame, window), (window[3] - window[1], window[2] - window[0])
         maps = self.classifier(image, patches)
-        if turn := int(Opinion.of(maps, maps.person.shape).turns().argmax()):
+        shares = Opinion.of(maps, maps.person.shape).turns()
+        if (turn := int(shares.argmax())) and shares[turn] > 0.5:
             upright = self.classifier(np.ascontiguousarray(np.rot90(image, turn)), patches)
             person, parts = (np.rot90(each, -turn) for each in upright[:2])
-            maps = maps._replace(person=(maps.person + person) / 2, parts=parts)
+            maps = maps._replace(person=(maps.person + person) * np.float32(0.5), parts=parts)
         return Opinion.of(maps, shape)
 
     def _segment(self, frame: UInt8Array, window: Box, turn: int, side: int) -> Segmentation:
         """Run the segmenter on a window in which people are turned by quarters. Its boxes are not turned back."""
         image = np.ascontiguousarray(np.rot90(_crop(frame, window), turn))
-        boxes, shares, person, parts = self.segmenter(image, _LEAST, side, close_ups=side == self.side)
+        boxes, shares, person, parts = self.segmenter(image, _LEAST, side, close_ups=side > _CROP)
         return Segmentation(boxes, np.rot90(shares, -turn, (1, 2)), np.rot90(person, -turn), np.rot90(parts, -turn))
 
     def _distant(self, frame: UInt8Array) -> list[Box]:
@@ -112,8 +117,9 @@ class PeopleFinder:
         side, grid = min(height, width, _DETAIL), grid_of(height, width)
         if self.smallest_person is not None:
             side = min(round(min(height, width) * _SMALLEST / self.smallest_person), 4 * _DETAIL)
-        boxes = self.segmenter(frame, _HINT, max(side, self.side * 3 // 2)).boxes[:, :4] * grid[0] / height
-        boxes = boxes[(boxes[:, 2:] - boxes[:, :2]).max(1, initial=0) < _SMALL * min(grid)]
+        side = max(side, min(self.side * 3 // 2, round(_MAX_ZOOM * min(height, width))))
+        boxes = self.segmenter(frame, _HINT, side).boxes[:, :4] * grid[0] / height
+        boxes = boxes[(boxes[:, 2:] - boxes[:, :2]).max(1, initial=0) < _MEDIUM * min(grid)]
         return [(left, top, right + 1, bottom + 1) for left, top, right, bottom in boxes.astype(int).tolist()]
 
     def _close_look(
@@ -129,14 +135,17 @@ class PeopleFinder:
         segmentation = self._segment(frame, window, int(opinion.turns(window).argmax()), side)
 
         def within(people: Iterable[Detection]) -> list[Detection]:
-            return [each for each in people if 3 * np.count_nonzero(each.within(inside)) >= np.count_nonzero(each.cells)]
+            return [
+                each for each in people if 3 * np.count_nonzero(each.within(inside)) >= np.count_nonzero(each.cells)
+            ]
 
         people = within(_mixed(segmentation, opinion, window, self.thresholds))
-        is_likely = bool(people) or opinion.person[slices(inside)].max() >= _FAINT
-        if is_thorough and is_likely and all(each.score < _SURE for each in people):
+        is_small = max(box[2] - box[0], box[3] - box[1]) < _SMALL * min(opinion.grid)
+        if is_thorough and is_small and people and all(each.score < _SURE for each in people):
             opinion = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
-            people = _mixed(segmentation, opinion, window, self.thresholds)
-            people = within(_with_unclaimed(people, opinion, window, _CROP_PATCHES, self.thresholds))
+            people = within(_mixed(segmentation, opinion, window, self.thresholds))
+            people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
+            opinion = opinion if people else opinion.without(inside)
         return people, opinion
 
 
@@ -151,52 +160,60 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
     if not len(found.boxes):
         return []
     shape, local, people = (window[3] - window[1], window[2] - window[0]), opinion.within(window), list[Detection]()
-    person, strongest = resized(found.person, shape), resized(found.shares.max(0), shape)
+    person, shares = resized(found.person, shape), [resized(each, shape) for each in found.shares]
+    strongest = reduce(np.maximum, shares).clip(_OWNED)
     cosines = found.parts * np.where(np.isin(np.arange(1, FRINGE), HEAD), np.float32(_HEAD_GAIN), np.float32(1))
     parts = resized(np.where(cosines.max(2) >= _PART, 1 + cosines.argmax(2), 0).astype(np.uint8), shape)
     parts, patch = np.where(parts, parts, local.parts), (opinion.person.size / PATCHES) ** 0.5
-    for score, coarse in zip(found.boxes[:, 4].tolist(), found.shares, strict=True):
-        share = resized(coarse, shape)
-        near = ops.box_of(share > 0.1)
-        share, own, bound = share[near], (share * person)[near], local.bound[near]
-        trust = _TRUST * np.maximum(np.interp(np.sqrt(own.sum()) / patch, _SPAN, (0, 1)), local.is_sharp[near])
-        probability = np.minimum(person[near], person[near] + trust * (bound - person[near])) * (share > 0.1)
+    for score, whole_share in zip(found.boxes[:, 4].tolist(), shares, strict=True):
+        is_possible = whole_share >= strongest / 2
+        near = ops.box_of(is_possible)
+        share, seen, second = whole_share[near], person[near], local.person[near]
+        own = share * seen
+        trust = _TRUST * np.maximum(np.interp(max(own.shape) / patch, _SPAN, (0, 1)), local.is_sharp[near])
+        probability = seen + trust * (local.bound[near] - seen).clip(max=0)
         silhouette = (probability >= thresholds[1]) & (share >= strongest[near])
-        is_possible = (probability >= thresholds[0]) | ((local.person[near] >= thresholds[1]) & (share > 0.1))
+        fringe = is_possible[near] & ((probability >= thresholds[0]) | (local.alone[near] >= thresholds[1]))
         if silhouette.any():
-            cells = np.where(silhouette, parts[near], (is_possible & (share >= 0.5 * strongest[near])) * np.uint8(FRINGE))
             # DINOv2 adds to the score as far as it agrees, and takes from it as far as it is trusted.
-            agreement = float((local.person[near] * own).sum() / (own.sum() + 1e-6))
-            score = score + (1 - score) * agreement**2 / 2 - score * float(trust.mean()) * (1 - agreement) ** 2
+            agreement = float((second * own).sum() / (own.sum() + 1e-6))
+            score += (1 - score) * agreement**2 / 2 - score * float(trust.mean()) * (1 - agreement) ** 2
+            cells = np.where(silhouette, parts[near], fringe * np.uint8(FRINGE))
             origin = window[0] + near[1].start, window[1] + near[0].start, 0, 0
-            people += filter(None, [cropped(cells, origin, score)])
+            people += filter(None, [cropped(cells, origin, score) if score >= _LEAST else None])
     return people
 
 
 def _with_unclaimed(
-    found: Sequence[Detection], opinion: Opinion, window: Box, patches: int, thresholds: tuple[float, float]
+    found: Sequence[Detection], opinion: Opinion, patches: int, thresholds: tuple[float, float]
 ) -> list[Detection]:
-    """Add what only DINOv2 sees in a window of so many patches: to a larger person whom it touches, or as somebody of its own."""
-    local, people = opinion.within(window), list(found)
-    drawn = [replace(each, cells=each.silhouette.view(np.uint8)) for each in found]
-    free = ~union(drawn, opinion.grid)[slices(window)]
+    """Add what only DINOv2 sees with so many patches: to a person whom it touches, or as somebody of its own."""
+    people, window = list(found), whole(opinion.grid)
+    free = ~union((replace(each, cells=each.silhouette.view(np.uint8)) for each in found), opinion.grid)
     # DINOv2's outlines are coarse, so that it always sees a rim around what the segmenter has drawn.
-    rim = _RIM * (local.person.size / patches) ** 0.5
-    seen = free & (local.person >= thresholds[1])
+    rim = _RIM * (opinion.alone.size / patches) ** 0.5
+    seen = free & (opinion.alone >= thresholds[1])
     thick = (ops.depth(seen) > rim) | (seen & (ops.depth(free) > 3 * rim))
-    _, pieces = ops.pieces(ops.dilate_mask(thick, 2 * rim) & free & (local.person >= thresholds[0]))
-    for number in np.unique(pieces[thick & (local.person >= _CLEAR)]):
+    _, pieces = ops.pieces(ops.dilate_mask(thick, 2 * rim) & free & (opinion.alone >= thresholds[0]))
+    for number in np.unique(pieces[thick & (opinion.alone >= _CLEAR)]):
         piece = pieces == number
         core = piece & seen & ops.dilate_mask(thick, rim)
-        new = cropped(np.where(core, local.parts, piece * np.uint8(FRINGE)), window, float(local.person[core].mean()) * 0.6)
+        new = cropped(
+            np.where(core, opinion.parts, piece * np.uint8(FRINGE)), window, float(opinion.alone[core].mean()) * 0.6
+        )
         if new is not None:
             around = replace(new, left=new.left - 1, top=new.top - 1, cells=_with_rim(new.cells))
             owner = max(people, key=lambda each: shared_cells(each, around), default=None)
             if owner is not None and shared_cells(owner, around) and not (_has_head(owner) and _has_head(new)):
-                people[people.index(owner)] = _united(owner, new)
+                people[people.index(owner)] = _extended(owner, new)
             else:
                 people.append(new)
     return people
+
+
+def _extended(person: Detection, more: Detection) -> Detection:
+    """Add cells to somebody. If the segmenter is certain of their outline, these are only covered."""
+    return united(person, more.as_fringe() if person.score >= _CERTAIN else more)
 
 
 def _with_rim(cells: UInt8Array) -> UInt8Array:
@@ -221,7 +238,7 @@ def _merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Det
         if max(shares, default=0) < 0.5:
             merged.append(other)
         else:
-            merged[int(np.argmax(shares))] = _united(merged[int(np.argmax(shares))], other)
+            merged[int(np.argmax(shares))] = _extended(merged[int(np.argmax(shares))], other)
     return merged
 
 
@@ -233,13 +250,5 @@ def joined_at_seam(people: Sequence[Detection], grid: tuple[int, int]) -> list[D
         shared = {each: (rows & each.within((0, 0, 2, grid[0])).any(1)).sum() for each in joined if each is not right}
         if right in joined and max(shared.values(), default=0) > 0:
             left = max(shared, key=lambda each: shared[each])
-            joined = [*(each for each in joined if each not in (left, right)), _united(left, right)]
+            joined = [*(each for each in joined if each not in (left, right)), united(left, right)]
     return joined
-
-
-def _united(first: Detection, other: Detection) -> Detection:
-    lefts, tops, rights, bottoms = zip(first.box, other.box, strict=True)
-    box = min(lefts), min(tops), max(rights), max(bottoms)
-    own, new = first.within(box), other.within(box)
-    cells = np.where((own == 0) | ((own == FRINGE) & (new > 0)), new, own)
-    return replace(first, left=box[0], top=box[1], cells=cells, score=max(first.score, other.score))

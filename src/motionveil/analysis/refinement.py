@@ -1,6 +1,6 @@
 """Refines tracks with the whole shot known. These functions read keyframes only: no pixels, and no networks.
 
-`summarise` and `resolve` decide who is who; `keyed`, `carried` and `numbered` then sweep over the keyframes, one at a time.
+`summarise` and `resolve` decide who is who. `keyed`, `carried` and `numbered` then sweep over the keyframes.
 """
 
 from __future__ import annotations
@@ -24,12 +24,14 @@ from ..scene.scene import (
     Mask,
     Sighting,
     Track,
+    area,
     intersection,
     shared_cells,
     slices,
+    united,
     whole,
 )
-from .tracking import similarity
+from .tracking import hides, similarity
 from .tuning import Tuning
 
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
@@ -48,7 +50,8 @@ class Summary:
     score: float = 0.0  # the highest
     travel: float = 0.0  # relative to the camera, in its own heights
     histogram: Float32Array | None = None  # the sum of those of its detections
-    contacts: dict[int, float] = field(default_factory=dict)  # in whom it vanished, by track, and first when
+    contacts: dict[int, float] = field(default_factory=dict)  # whom it came out of, or vanished in, and first when
+    occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     number: int = 0  # see `Detection.number`
 
     @property
@@ -73,16 +76,20 @@ class Summary:
         return self.label == PERSON and is_still and not self.is_convincing(tuning)
 
 
-def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary]) -> Iterator[Keyframe]:
+def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield tracked keyframes, each after it was added to the summaries of its tracks."""
-    before, shot = None, 0
+    before: Keyframe | None = None
+    shot = 0
     for keyframe in keyframes:
         flow = None if keyframe.flows is None else displacements(keyframe.flows)[0][-1]
-        own_flow = None if flow is None else flow - np.median(flow, (0, 1))
+        own_flow = None if flow is None else flow - np.median(flow, (0, 1)).astype(np.float32)
         before, shot = (None, keyframe.index) if flow is None else (before, shot)
         for each in keyframe.detections:
             sighting = Sighting(keyframe.time, each.box)
             summary = summaries.setdefault(each.track, Summary(each.label, shot, [], sighting))
+            for other in before.detections if before and not summary.runs else ():
+                if other.track != each.track and hides(other, each, tuning):
+                    summary.contacts[other.track] = keyframe.time
             continues = before is not None and summary.last_index == before.index
             summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
@@ -95,15 +102,15 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary]) -> I
                 summary.histogram = weighted if summary.histogram is None else summary.histogram + weighted
         for each in before.detections if before else ():
             if each.track in summaries and summaries[each.track].last_index < keyframe.index:
-                for other in (other for other in keyframe.detections if _hides(other, each)):
+                for other in (other for other in keyframe.detections if hides(other, each, tuning)):
                     summaries[each.track].contacts.setdefault(other.track, keyframe.time)
+                    summaries[each.track].occluded.add(summaries[each.track].end)
         before = keyframe
         yield keyframe
 
 
-def _hides(detection: Detection, other: Detection) -> bool:
-    """Whether a detection takes up most of the place of another of its kind."""
-    return detection.label == other.label and 2 * shared_cells(detection, other) > np.count_nonzero(other.cells)
+
+
 
 
 def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
@@ -119,12 +126,13 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         recent = [each for each in recent if each.shot == piece.shot and piece.start - each.end <= tuning.join_seconds]
         earlier = [each for each in recent if _continues(each, piece, tuning)]
         if not earlier:
-            resolved[key] = replace(piece, runs=[*piece.runs], contacts={**piece.contacts})
+            resolved[key] = replace(piece, runs=[*piece.runs], contacts={**piece.contacts}, occluded={*piece.occluded})
             recent.append(resolved[key])
             continue
         resolved[key] = track = max(earlier, key=lambda each: similarity(each.colours, piece.colours))
         assert track.histogram is not None and piece.histogram is not None  # noqa: PT018
         track.runs, track.contacts = track.runs + piece.runs, piece.contacts | track.contacts
+        track.occluded |= piece.occluded
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
     people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
@@ -144,7 +152,7 @@ def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
 
 
 def _centre(box: Box) -> Float32Array:
-    return np.array([box[0] + box[2], box[1] + box[3]], np.float32) / 2
+    return np.array([(box[0] + box[2]) / 2, (box[1] + box[3]) / 2], np.float32)
 
 
 def tracks_of(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Track]:
@@ -211,6 +219,10 @@ def carried(
     for keyframe in keyframes:
         later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
         found = [each for each in keyframe.detections if not each.is_assumed]
+        if later.is_fading and later.flows is not None:  # networks see only parts of those who fade
+            found = [
+                united(each, missing[each.track].place.as_fringe()) if each.track in missing else each for each in found
+            ]
         missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
         assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
         flow = None
@@ -239,29 +251,44 @@ def _followed(
         share = (keyframe.time - gap[0].time) / (gap[1].time - gap[0].time)
         centre = (1 - share) * _centre(gap[0].box) + share * _centre(gap[1].box)
         place = last.seen.shifted(*(centre - _centre(last.seen.box)))
-    if summary is None or (inside := intersection(place.box, whole(keyframe.grid))) is None:
+    if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
         return None
-    changed, cells = np.ones(place.cells.shape, bool), place.cells > 0
-    changed[slices(inside, place.box)] = later.changed[slices(inside)]
-    if len(later.times) == 1 and not later.is_fading and changed[cells].mean() > tuning.abrupt_share:
+    cells = place.cells > 0
+    is_single = len(later.times) == 1 and not later.is_fading
+    if is_single and _changed(last.place, later)[cells].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
-    now = _Missing(last.seen, last.time, place, last.unchanged & ~changed)
-    is_there = summary.is_convincing(tuning) and now.unchanged[cells].mean() >= tuning.unchanged_share
+    time = keyframe.time if later.is_fading and gap is None else last.time
+    now = _Missing(last.seen, time, place, last.unchanged & ~_changed(place, later))
+    is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
+    has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
+    is_there = summary.is_convincing(tuning) and not has_left and now.unchanged[cells].mean() >= tuning.unchanged_share
     if gap is not None or is_there:
         return now, place
-    if later.is_fading or abs(keyframe.time - last.time) <= tuning.hold:
-        return now, replace(place, cells=cells * np.uint8(FRINGE))
+    if abs(keyframe.time - now.time) <= tuning.hold:
+        return now, place.as_fringe()
     return None
 
 
+
+
+def _changed(place: Detection, keyframe: Keyframe) -> Mask:
+    """`Keyframe.changed` inside the box of a detection; true outside the frame."""
+    changed = np.ones(place.cells.shape, bool)
+    if (inside := intersection(place.box, whole(keyframe.grid))) is not None:
+        changed[slices(inside, place.box)] = keyframe.changed[slices(inside)]
+    return changed
+
+
 def _gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
-    """The sightings before and after a time, if they are close enough to interpolate."""
+    """The sightings before and after a time, if they are close enough to interpolate; behind somebody, for longer."""
     runs = summary.runs if summary else []
     index = bisect_left(runs, time, key=lambda run: run[0].time)
     if not 0 < index < len(runs):
         return None
     before, after = runs[index - 1][1], runs[index][0]
-    return (before, after) if 0 < after.time - before.time <= tuning.gap_seconds else None
+    is_occluded = summary is not None and before.time in summary.occluded
+    longest = tuning.join_seconds if is_occluded and tuning.gap_seconds else tuning.gap_seconds
+    return (before, after) if 0 < after.time - before.time <= longest else None
 
 
 def _is_nearer(missing: _Missing, time: float, summary: Summary | None, tuning: Tuning) -> bool:
@@ -282,16 +309,15 @@ def doubts_of(
     Those who step out from behind somebody else, or behind them, do not count. shots: the first and last time of each.
     size: the (height, width) of the frames.
     """
-    people = [each for each in dict.fromkeys(summaries) if each.number]
     boundaries, scale = {time for shot in shots for time in shot}, np.tile(np.divide(size, grid)[::-1], 2)
     doubts = []
-    for person in people:
-        pauses = [(one[1], two[0]) for one, two in pairwise(person.runs) if two[0].time - one[1].time > tuning.gap_seconds]
-        events = [(person.runs[0][0], "appears"), *((last, "is missed for a while") for last, _ in pauses)]
-        for (time, box), event in [*events, (person.runs[-1][1], "vanishes")]:
-            is_inside = bool((abs(_centre(box) / grid[::-1] - 0.5) < 0.5 - tuning.border).all())
-            is_behind = event != "appears" and any(0 < at - time <= tuning.gap_seconds for at in person.contacts.values())
-            if (is_inside or event.startswith("is")) and time not in boundaries and not is_behind:
+    for person in (each for each in dict.fromkeys(summaries) if each.number):
+        pauses = (one[1] for one, two in pairwise(person.runs) if two[0].time - one[1].time > tuning.gap_seconds)
+        events = {person.runs[0][0]: "appears"} | dict.fromkeys([*pauses, person.runs[-1][1]], "vanishes")
+        for (time, box), event in events.items():
+            is_inside = (abs(_centre(box) / grid[::-1] - 0.5) < 0.5 - tuning.border).all()
+            is_behind = time in person.occluded or time in person.contacts.values()
+            if is_inside and time not in boundaries and not is_behind:
                 left, top, right, bottom = np.rint(box * scale).astype(int).tolist()
                 place = left, top, right - left, bottom - top
                 doubts.append(Doubt(time, place, f"person {person.number} {event}", person.number))

@@ -39,7 +39,9 @@ class TemplateFinder:
 
     def __call__(self, frame: UInt8Array) -> list[Detection]:
         grid, found = grid_of(*frame.shape[:2]), list[Detection]()
-        for template, saliency in zip(self.templates, saliency_maps(frame, self.templates, self.extractor), strict=True):
+        for template, saliency in zip(
+            self.templates, saliency_maps(frame, self.templates, self.extractor), strict=True
+        ):
             is_sign = template.name in SIGNS
             least, sure = SIGN_THRESHOLDS if is_sign else TEMPLATE_THRESHOLDS
             _, pieces = ops.pieces(saliency >= least)
@@ -47,7 +49,9 @@ class TemplateFinder:
             mask = ops.rectangles(mask, _BOARD) if is_sign else mask
             cells = cv2.resize(mask.astype(np.float32), grid[::-1], interpolation=cv2.INTER_AREA) > 0
             count, numbers = ops.pieces(cells)
-            each = (cropped((numbers == n).view(np.uint8), (0, 0, 0, 0), 1.0, template.name) for n in range(1, count + 1))
+            each = (
+                cropped((numbers == n).view(np.uint8), (0, 0, 0, 0), 1.0, template.name) for n in range(1, count + 1)
+            )
             found += filter(None, each)
         return found
 

@@ -11,7 +11,7 @@ from scipy.optimize import linear_sum_assignment
 from .._core.types import Float32Array
 from ..networks.boxes import box_iou
 from ..scene.motion import displacements, shift_of
-from ..scene.scene import Detection, Keyframe, shared_cells
+from ..scene.scene import Detection, Keyframe, area, intersection, shared_cells
 from .tuning import Tuning
 
 
@@ -19,13 +19,15 @@ from .tuning import Tuning
 class _Track:
     expected: Detection  # the last one, moved along by flow, with the usual colours of the track
     time: float  # of the last detection
+    until: float  # the time up to which it waits
+    best: float  # score
 
 
 class Tracker:
     """The tracks of one video. Call it with each keyframe in turn."""
 
     def __init__(self, tuning: Tuning) -> None:
-        self._tuning, self._count = tuning, 0
+        self._tuning, self._count, self._time = tuning, 0, 0.0
         self._tracks: dict[int, _Track] = {}
 
     @property
@@ -48,10 +50,29 @@ class Tracker:
             for row, column in self._matches([detections[index] for index in chosen], free):
                 detections[chosen[row]] = replace(detections[chosen[row]], track=free[column].track)
         for index, each in enumerate(detections):
-            detections[index] = each = each if each.track else replace(each, track=self._count + 1)
-            self._count = max(self._count, each.track)
-            self._tracks[each.track] = _Track(replace(each, colours=self._usual_colours(each)), keyframe.time)
+            detections[index] = each if each.track else replace(each, track=self._count + 1)
+            self._count = max(self._count, detections[index].track)
+        self._update(detections, keyframe.time)
+        self._time = keyframe.time
         return replace(keyframe, detections=tuple(detections))
+
+    def _update(self, detections: Sequence[Detection], time: float) -> None:
+        """Continue tracks with their detections. Whoever has vanished in somebody else is expected where that one is."""
+        present, hosts = {each.track: each for each in detections}, set[int]()
+        for key, track in self._tracks.items():
+            candidates = () if key in present or track.best < self._tuning.convincing else detections
+            host = max(candidates, key=lambda each: shared_cells(each, track.expected), default=None)
+            if host is not None and hides(host, track.expected, self._tuning):
+                place = replace(host, track=key, colours=track.expected.colours)
+                self._tracks[key] = replace(track, expected=place, until=track.time + self._tuning.join_seconds)
+                hosts.add(host.track)
+        for key, each in present.items():
+            track, memory = self._tracks.get(key), 1.0 if key in hosts else self._tuning.colour_memory
+            if track is not None and track.expected.colours is not None and each.colours is not None:
+                histogram = memory * track.expected.colours**2 + (1 - memory) * each.colours**2
+                each = replace(each, colours=np.sqrt(histogram, dtype=np.float32))
+            best = max(each.score, track.best if track else 0.0)
+            self._tracks[key] = _Track(each, time, time + self._tuning.patience, best)
 
     def _advance(self, keyframe: Keyframe) -> None:
         """Move the tracks to a keyframe, and end those that have waited too long."""
@@ -60,9 +81,9 @@ class Tracker:
             return
         onwards = displacements(keyframe.flows)[1][0]
         self._tracks = {
-            number: _Track(track.expected.shifted(*shift_of(track.expected, onwards, keyframe.grid)), track.time)
-            for number, track in self._tracks.items()
-            if keyframe.times[0] - track.time <= self._tuning.patience
+            key: replace(track, expected=track.expected.shifted(*shift_of(track.expected, onwards, keyframe.grid)))
+            for key, track in self._tracks.items()
+            if keyframe.times[0] <= track.until or track.time == self._time
         }
 
     def _matches(self, detections: Sequence[Detection], expected: Sequence[Detection]) -> list[tuple[int, int]]:
@@ -71,7 +92,7 @@ class Tracker:
             boxes = np.array([_buffered(each) for each in expected])
             for row, detection in enumerate(detections):
                 nearness = box_iou(_buffered(detection), boxes)
-                for column in np.flatnonzero(nearness):
+                for column in np.flatnonzero(nearness).tolist():
                     affinities[row, column] = self._affinity(detection, expected[column], float(nearness[column]))
         affinities[affinities < self._tuning.least_affinity] = 0
         pairs = zip(*linear_sum_assignment(affinities, maximize=True), strict=True)
@@ -86,16 +107,16 @@ class Tracker:
         likeness = similarity(detection.colours, expected.colours)
         return float((mask_iou + nearness) / 2 * likeness**self._tuning.colour_weight)
 
-    def _usual_colours(self, detection: Detection) -> Float32Array | None:
-        track, memory = self._tracks.get(detection.track), self._tuning.colour_memory
-        if track is None or track.expected.colours is None or detection.colours is None:
-            return detection.colours
-        return np.asarray(np.sqrt(memory * track.expected.colours**2 + (1 - memory) * detection.colours**2), np.float32)
-
 
 def similarity(colours: Float32Array | None, others: Float32Array | None) -> float:
     """The Bhattacharyya coefficient of two `Detection.colours`, from 0 to 1; 1 if one is unknown."""
     return 1.0 if colours is None or others is None else float(colours @ others)
+
+
+def hides(detection: Detection, other: Detection, tuning: Tuning) -> bool:
+    """Whether a detection takes up part of the place of another of its kind."""
+    shared = intersection(detection.box, other.box) if detection.label == other.label else None
+    return shared is not None and area(shared) >= tuning.sliver * area(other.box)
 
 
 def _buffered(detection: Detection) -> Float32Array:

@@ -15,10 +15,11 @@ class Tuning:
     thorough_seconds: float = 0.8  # longest time between looks of DINOv2 and at full resolution
     unexplained_level: int = 28  # difference from both neighbouring keyframes that makes a frame a keyframe
     unexplained_share: float = 0.02  # share of a frame that, if unexplained, calls for a thorough look
+    large_share: float = 0.01  # share of a frame from which a person who is gone makes it a keyframe
     close_looks: int = 3  # most unexplained places in a frame that get a close look, the largest first
     changed_level: int = 14  # difference by which a place counts as changed
-    fading_level: float = 0.4  # least change from frame to frame in a dissolve, over most of the picture
-    fading_steadiness: float = 0.5  # least correlation of two such changes in a row
+    fading_share: float = 0.02  # of the picture that changes in a dissolve, at least
+    fading_purity: float = 0.7  # least share of that which is a mix of the frames before and after
 
     # Tracking
     confident: float = 0.4  # score of the detections that are matched first
@@ -31,7 +32,7 @@ class Tuning:
     convincing: float = 0.5  # best score from which a track is a person
     still_speed: float = 0.02  # own heights per second, relative to the camera, below which a track never moves
     still_seconds: float = 1.0  # for which it must be seen, to say so
-    join_seconds: float = 4.0  # longest pause between two pieces of one track
+    join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
     join_distance: float = 1.0  # between them, in their heights
     same_colours: float = 0.85  # similarity of two pieces of one track, and of people who cannot be told apart
     similar_colours: float = 0.7  # similarity of people at different times who may be the same
@@ -40,5 +41,6 @@ class Tuning:
     unchanged_share: float = 0.5  # of a missed person's place that must be unchanged for them to be still there
     abrupt_share: float = 0.6  # of their place that, if it changes in a single frame, means that they are gone
     hold: float = 0.4  # for which a place stays covered before and after a track, even if it changes
+    sliver: float = 0.2  # of a person: they have left if less is seen at an edge, and are hidden if more is overlapped
     border: float = 0.12  # of the picture, in which people may come and go without a moment to check
     look_ahead: float = 1.0  # of sources that can be read only once

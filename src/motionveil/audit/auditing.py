@@ -12,11 +12,11 @@ from .. import ops
 from .._core.errors import MotionveilError, OptionError, WeightsError
 from .._core.printable import printable
 from .._core.types import UInt8Array
-from ..detection.templates import GROUPS, default_library
 from ..flow import DISFlow, FarnebackFlow, FlowEstimator, RAFTFlow
 from ..obfuscation.settings_warnings import weaknesses
 from ..outputs.run_manifest import file_digest, library_versions, plain
 from ..pipeline.runner import Window, first_frames
+from ..selective.templates import GROUPS, default_library
 from ..video import probe, source_name
 from .container import examine
 from .detectors import EVERYBODY, Detector, YuNet

@@ -11,9 +11,9 @@ import numpy as np
 from .. import ops
 from .._core.errors import WeightsError
 from .._core.types import Float32Array, UInt8Array
-from ..networks.hub_detector import HubDetector
-from ..detection.people import non_maximum_suppression
+from ..networks.boxes import non_maximum_suppression
 from ..networks.engine import load_network
+from ..networks.hub_detector import HubDetector
 from ..networks.weights import find_weights
 
 EVERYBODY = "everybody"  # `kind` of person detectors, which run on the original only

@@ -10,9 +10,9 @@ import numpy as np
 from .. import ops
 from .._core.errors import WeightsError
 from .._core.types import Float32Array, UInt8Array
-from ..networks.features import PartsEncoder
-from ..detection.templates import GROUPS, built_in_library, saliency_maps
 from ..networks.engine import load_network
+from ..networks.features import PartsEncoder
+from ..selective.templates import GROUPS, built_in_library, saliency_maps
 
 OWN = "the person in the original"
 _FACE = ("forehead", "eyes", "cheek", "lips")

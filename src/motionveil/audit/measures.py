@@ -15,9 +15,9 @@ import numpy as np
 from .. import drawing, ops
 from .._core.errors import DependencyError
 from .._core.types import Float32Array, UInt8Array
+from ..networks.boxes import box_iou
 from ..networks.features import FeatureExtractor, PartsEncoder
-from ..detection.people import overlap
-from ..detection.templates import GROUPS, Cells, Template, built_in_library, clamped_cosines, refine
+from ..selective.templates import GROUPS, Cells, Template, built_in_library, clamped_cosines, refine
 from .detectors import EVERYBODY, Detector
 from .footage import SMALLEST, Excerpt, ExcerptChooser, Pair, PairReader, hidden_area, shares
 
@@ -174,7 +174,7 @@ class Redetection:
             originals, outputs = (
                 np.concatenate([each[i] for each in pair.detections if each[0] == kind]) for i in (1, 2)
             )
-            redetected = [box for box in outputs if (overlap(box, originals) >= SAME).any() and _shows(pair, box)]
+            redetected = [box for box in outputs if (box_iou(box, originals) >= SAME).any() and _shows(pair, box)]
             rate.frames += bool(len(originals))
             rate.redetected += bool(redetected)
             rate.false_positives += len(outputs) - len(redetected)
@@ -274,7 +274,7 @@ class Reading:
             return
         self.rate.frames += bool(hidden)
         self.rate.redetected += any(
-            SequenceMatcher(None, text, other, autojunk=False).ratio() >= 0.7 and overlap(box, there[None])[0] >= SAME
+            SequenceMatcher(None, text, other, autojunk=False).ratio() >= 0.7 and box_iou(box, there[None])[0] >= SAME
             for text, box in hidden
             for other, there in found
         )

@@ -8,20 +8,23 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import lru_cache, partial
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 from .._core.atomic_files import read_small_text
 from .._core.errors import OptionError
 from .._core.types import Clip
-from ..detection.templates import TemplateLibrary, default_library
-from ..obfuscation.factory import Networks, assemble, make_filler
+from ..obfuscation.methods import build_obfuscator
+from ..obfuscation.networks import Networks
 from ..obfuscation.obfuscators import Selective
 from ..obfuscation.presets import Preset
+from ..obfuscation.tables import make_filler
 from ..outputs.output_paths import side_paths
 from ..outputs.run_manifest import file_digest
-from ..pipeline.obfuscation import region_for
+from ..pipeline.analysis import analyse
 from ..pipeline.runner import Window, first_frames
-from ..regions import Doubt, Where
+from ..rendering.selection import Where
+from ..scene.scene import Doubt
+from ..selective.templates import TemplateLibrary, default_library
 
 Remake = Callable[[int], Selective]  # recreates the method of an output with this seed
 
@@ -56,14 +59,12 @@ class KnownMethod:
             weights = [chosen["weights"] for chosen in options if chosen.get("weights") is not None]
             if any(Path(name).name != name or "://" in name for name in map(str, [*weights, *where.all_masks])):
                 return None
-            if preset.segmenter is not None and (Path(preset.segmenter).is_absolute() or ".." in preset.segmenter):
-                return None
             window, size = settings["window"], settings["window"]["size"]
             start, end = (None if window[key] is None else float(window[key]) for key in ("start", "end"))
             rate = Fraction(window["image_rate"]).limit_denominator(100_000)
             part = Window(start, end, tuple(size) if isinstance(size, list) else size, rate)
             doubts = tuple(
-                Doubt(Fraction(float(each["time"])).limit_denominator(100_000), (*map(int, each["box"]),))  # type: ignore[arg-type]
+                Doubt(float(each["time"]), (*map(int, each["box"]),))  # type: ignore[arg-type]
                 for each in list(record.get("doubts", ()))[:1000]
                 if len(each["box"]) == 4
             )
@@ -100,10 +101,13 @@ class KnownMethod:
         with self.window.open(original) as reader:
             info = reader.info
         frames = lru_cache(partial(first_frames, original, self.window))
-        region, flow, _ = region_for(
-            Networks(self.preset), info, self.where, self.library, frames=frames, whole=self.window.end is None
+        networks, where, scene = Networks(self.preset), self.where, None
+        if where.keep_people or where.only_people:  # otherwise, only the first seconds are analysed
+            scene = analyse(original, where=where, library=self.library, networks=networks, window=self.window)
+        options: dict[str, Any] = {"library": self.library, "frames": frames, "is_whole": self.window.end is None}
+        return lambda seed: build_obfuscator(
+            where=where, scene=scene, networks=networks, info=info, seed=seed, **options
         )
-        return lambda seed: assemble(self.preset, region, flow, seed=seed, frames=frames)
 
     def for_other_videos(self) -> KnownMethod:
         """A copy for other videos, without areas, masks and people of this one."""

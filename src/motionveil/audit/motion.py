@@ -8,7 +8,7 @@ import numpy as np
 from .. import ops
 from .._core.types import Clip, Float32Array, UInt8Array
 from ..flow import DISFlow, FlowEstimator, with_motion
-from ..obfuscation.factory import make_filler
+from ..obfuscation.tables import make_filler
 from .footage import Excerpt, closed
 
 REFERENCE_FILLERS = ("blur_weak", "blur_strong", "pixelate_16", "solid", "iid_noise", "static_noise")

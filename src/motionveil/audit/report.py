@@ -16,7 +16,7 @@ from .._core.errors import OutputError
 from .._core.types import UInt8Array
 from ..networks.weights import ASSETS
 from ..pipeline.runner import Window, first_frames
-from ..regions import Doubt
+from ..scene.scene import Doubt
 from .measures import REPLACED, Measures
 from .reconstruction import Recovery
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Literal
 
-from ..detection.templates import SIGNS
+from ..scene.scene import SIGNS
 from .measures import REPLACED
 
 Level = Literal["leak", "weak", "good", "note"]  # reveals identity, may reveal it, an attack failed, or neither

@@ -46,13 +46,9 @@ class BatchBars(BatchCallbacks):
         self._quiet = quiet
         self._all = make_bar("", quiet=quiet, total=1.0, bar_format="{desc}: {percentage:3.0f}%|{bar}|{postfix}")
         self._jobs: dict[Path, ProgressBar] = {}
-        self._sections: list[Path] = []
 
     def on_start(self, job: Job, batch: BatchProgress) -> None:
-        name = source_name(job.source)
-        if job.section is not None:
-            name += f" from {tqdm.format_interval(job.section.start)}"
-        self._jobs[job.target] = ProgressBar(name, quiet=self._quiet)
+        self._jobs[job.target] = ProgressBar(source_name(job.source), quiet=self._quiet)
         self._show(batch)
 
     def on_progress(self, job: Job, progress: Progress, batch: BatchProgress) -> None:
@@ -66,10 +62,6 @@ class BatchBars(BatchCallbacks):
                 say(f"{job.target}  (already complete)")
 
     def on_complete(self, job: Job, result: object, batch: BatchProgress) -> None:
-        self._show(batch, ended=job)
-
-    def on_section(self, job: Job, batch: BatchProgress) -> None:
-        self._sections.append(job.target)
         self._show(batch, ended=job)
 
     def on_failure(self, job: Job, error: str, batch: BatchProgress, *, again: bool) -> None:
@@ -94,8 +86,6 @@ class BatchBars(BatchCallbacks):
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, kind: object, *error: object) -> None:
+    def __exit__(self, *error: object) -> None:
         for bar in (*self._jobs.values(), self._all):
             bar.__exit__(None, None, None)
-        if kind is not None and any(path.exists() for path in self._sections):
-            say("motionveil: complete sections are kept; the same command with --resume continues", error=True)

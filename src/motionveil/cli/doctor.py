@@ -8,11 +8,11 @@ import click
 import numpy as np
 
 from .._core.errors import MotionveilError
-from ..networks.features import PartsEncoder
-from ..detection.templates import built_in_library, default_library, user_library_path
 from ..networks.engine import cache_folder, describe_engine
+from ..networks.features import PartsEncoder
 from ..networks.weights import WEIGHTS, locate
 from ..outputs.run_manifest import library_versions
+from ..selective.templates import built_in_library, default_library, user_library_path
 from ..video import CODECS, codec_available
 from .terminal import say
 

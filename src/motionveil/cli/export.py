@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from .._core.errors import OutputError
-from ..obfuscation.factory import Networks
+from ..obfuscation.networks import Networks
 from ..pipeline.exports import (
     EXPORTS,
     FLOW_FORMATS,

@@ -12,25 +12,26 @@ from typing import Any, get_args
 import click
 from click.core import ParameterSource
 
-from .._core.errors import DependencyError, MotionveilError, OptionError
-from .._core.sections import SECTION
-from ..detection.templates import default_library
+from .._core.errors import DependencyError, OptionError
 from ..noise import PALETTES, STATISTICS, Transport, statistics_of
 from ..obfuscation.obfuscators import Obfuscator
 from ..obfuscation.settings_warnings import learned_weaknesses, weaknesses
 from ..outputs.output_paths import NO_VIDEO, audit_path, output_folder, plan
 from ..pipeline.batch import process_file, run_batch
-from ..pipeline.jobs import BatchSettings, planned_sections
+from ..pipeline.jobs import BatchSettings
 from ..pipeline.obfuscation import Result
 from ..pipeline.settings_file import read_settings
-from ..regions import Pick, Polygon, Rectangle, Shape, Where
+from ..rendering.areas import Polygon, Rectangle, Shape
+from ..rendering.selection import Pick, Where
+from ..selective.templates import default_library
 from ..video import CODECS, Encoding, file_of, meaning_of, source_name
 from . import options as shared
 from .bars import BatchBars, ProgressBar
 from .groups import PanelCommand, option_set, panel
-from .options import NAMES, PAIR, SECONDS, Number, Whole, finite, parsed
+from .options import NAMES, SECONDS, Number, Whole, finite, parsed
 from .terminal import say, say_failures
 
+_ANALYSIS = ("thresholds", "hold", "keyframe_every", "smallest_person", "short_side", "detector")
 _LISTED = 8  # skipped files, or their types, in a message
 LEARNED_METHODS = entry_points(group="motionveil.methods")
 """Methods that other packages provide: name → `load(path, *, method)`, which returns an obfuscator.
@@ -93,10 +94,11 @@ _options = option_set(
                  help="Also hide rect:X,Y,W,H or polygon:X,Y,X,Y,X,Y… in pixels or percent, optionally only at "
                  "@START-END in seconds. Repeatable."),
     shared.FILLER,
+    click.option("--scene", type=click.Path(path_type=Path), help="The result of: motionveil analyse. No network runs."),
     click.option("--preview", is_flag=True, help="Also write input, opacity and output side by side. Shows the input."),
     click.option("--audit", is_flag=True, help="Then attack it. Writes OUT.audit/report.html, which shows the input."),
     shared.OVERWRITE,
-    _region("--objects", type=NAMES, help="Also hide things that --detector knows, such as car,truck,tv,laptop."),
+    shared.OBJECTS,
     _region("--mask", "masks", type=click.Path(), multiple=True, help="Also hide the white parts of this mask."),
     _region("--whole-frame", is_flag=True, help="Hide the whole frame."),
     _region("--inverse", is_flag=True, help="Hide everything except what --hide, --area and --mask select."),
@@ -108,18 +110,11 @@ _options = option_set(
             "numbers, see: motionveil people"),
     _region("--only-person", "only_people", type=Whole(1, 10**9), multiple=True, metavar="NUMBER",
             help="Hide nobody but this person, and whoever cannot be told apart from them. Repeatable."),
-    _region("--segmenter", metavar="NAME|DIR",
-            help="Follow those of --keep-person with SAM 2, such as facebook/sam2.1-hiera-tiny, so that they stay "
-            "visible while they touch others. Slow."),
     shared.PRESET,
-    _coverage("--thresholds", type=PAIR, metavar="LOW,HIGH",
-              help="Saliency from which pixels change, and are replaced completely."),
     _coverage("--margin", type=Number(0, 1), help="Grow hidden regions by this fraction of the short side."),
-    _coverage("--hold", type=Number(0, 1e6), help="Seconds for which a region stays covered after its last detection."),
     _coverage("--strength", type=Number(0, 100), default=1.0, show_default=True, help="Scale the opacity."),
-    shared.DETECTOR,
-    _detection("--keyframe-every", type=Whole(0, 1_000_000), help="Run detection every N frames."),
-    _detection("--recheck", type=Number(0, 1), help="Run it early once motion is lost in this fraction of the frame."),
+    shared.tracking_options,
+    _detection("--recheck", type=Number(0, 1), help="For paper_fast: detect early once motion is lost in this fraction of the frame."),
     shared.MATCH_FIRST,
     panel("Stand-ins")("--same-colours", is_flag=True, default=None, help="Dress all stand-ins alike."),
     _noise("--grain", type=Number(1, 1e5), metavar="PIXELS", help="Grain size of the noise."),
@@ -139,11 +134,9 @@ _options = option_set(
     _output("--colours", type=click.Choice(["standard", "keep"]), default="standard", help="keep: HDR and 10 bits."),
     _output("--record/--no-record", default=True, show_default=True, help="Write settings and hashes to OUT.json."),
     _many("--resume", is_flag=True, help="Skip what was completed earlier with the same settings."),
-    _many("--jobs", type=Whole(1, 100_000), help="Number of files, or sections of long ones, to process at once."),
+    _many("--jobs", type=Whole(1, 100_000), help="Number of files to process at once."),
     _many("--cluster", metavar="local|ADDRESS", help="Process the files with Ray, on this machine or on a cluster."),
     _many("--retries", type=Whole(0, 100), default=2, show_default=True, help="Further attempts after a crash."),
-    _many("--section", type=Number(0, 1e6), default=SECTION, show_default=True, metavar="SECONDS",
-          help="Length of the sections in which long videos are processed; 0: in one piece."),
     shared.feature_options,
     shared.flow_options,
     _research("--settings", type=click.Path(), help="Use the settings of a project file of motionveil studio."),
@@ -175,6 +168,8 @@ def command(sources: tuple[str, ...], output: str | None, **options: Any) -> int
     pairs = plan(read, output, images=settings.encoding.codec in ("png", "jpg"), on_skip=skipped.__setitem__)
     if not quiet:
         click.get_current_context().call_on_close(partial(_list_skipped, skipped))
+    if options["scene"] is not None and len(pairs) > 1:
+        raise OptionError("a scene belongs to one video; name only that, or omit --scene")
     if options["audit"]:
         _check_audits(pairs, overwrite=options["overwrite"])
     _warn(settings)
@@ -185,9 +180,9 @@ def command(sources: tuple[str, ...], output: str | None, **options: Any) -> int
         if options["audit"]:
             _audit(next(source for source, target in pairs if target == result.target), result, settings, quiet=quiet)
 
-    if len(pairs) == 1 and not planned_sections(pairs[0][0], settings):
+    if len(pairs) == 1:
         if options["cluster"] is not None and not quiet:
-            say("motionveil: a single short file is processed on this machine, not on the cluster", error=True)
+            say("motionveil: a single file is processed on this machine, not on the cluster", error=True)
         source, target = pairs[0]
         with ProgressBar(source_name(source), quiet=quiet) as bar:
             made = process_file(source, target, settings, resume=resume, on_progress=bar)
@@ -203,11 +198,9 @@ def command(sources: tuple[str, ...], output: str | None, **options: Any) -> int
 
     with BatchBars(quiet=quiet) as bars:
         batch = run_batch(
-            pairs, settings, folder=output_folder(read, output) if len(pairs) > 1 else None, jobs=options["jobs"],
+            pairs, settings, folder=output_folder(read, output), jobs=options["jobs"],
             cluster=options["cluster"], resume=resume, retries=options["retries"], callbacks=bars, on_result=on_result,
         )  # fmt: skip
-        if len(pairs) == 1 and batch.failed:
-            raise MotionveilError(*batch.failed.values())
     say_failures(batch.failed.values(), len(pairs))
     return 1 if batch.failed else 0
 
@@ -215,13 +208,13 @@ def command(sources: tuple[str, ...], output: str | None, **options: Any) -> int
 def _batch_settings(options: Mapping[str, Any]) -> BatchSettings:
     """What to hide and how, from all options."""
     encoding = shared.make(Encoding, options, metadata=",".join(options["metadata"]))
-    common = partial(
-        shared.make, BatchSettings, options, window=shared.window_of(options), section=options["section"] or None
-    )
+    common = partial(shared.make, BatchSettings, options, window=shared.window_of(options))
+    if options["scene"] is not None and (others := [name for name in _ANALYSIS if options[name] is not None]):
+        raise OptionError(f"--{others[0].replace('_', '-')} has no effect on a scene; give it to: motionveil analyse")
     if options["settings"] is None:
         learned, where, preset = _learned(options), _where(options), shared.preset_of(options)
         return common(obfuscator=learned, where=where, preset=preset, library=default_library(), encoding=encoding)
-    if others := _others_given("settings", "seed"):
+    if others := _others_given("settings", "seed", "scene"):
         raise OptionError(f"--settings already defines what to hide and how; omit {', '.join(others)}")
     project = read_settings(options["settings"])
     return common(
@@ -235,7 +228,7 @@ def _others_given(*names: str) -> list[str]:
     """The obfuscation options given on the command line, except for these."""
     context = click.get_current_context()
     panels = ("Regions", "Coverage", "Detection", "Stand-ins", "Noise", "Feature network", "Optical flow", "Research")
-    others = ("hide", "areas", "smallest_person", "filler", "audio")
+    others = ("hide", "areas", "smallest_person", "filler", "audio", "scene")
     return [
         max(option.opts, key=len)
         for option in context.command.params
@@ -249,8 +242,6 @@ def _where(options: Mapping[str, Any]) -> Where:
     hide, keep = options["hide"], options["keep"]
     if "nothing" in hide and len(hide) > 1:
         raise OptionError(f"--hide {','.join(hide)}: 'nothing' cannot be combined with other names; omit it, or them")
-    if options["segmenter"] is not None and not keep:
-        raise OptionError("--segmenter follows people who stay visible; omit it, or add --keep-person")
     return shared.make(
         Where, options, hide=() if hide == ("nothing",) else hide, objects=options["objects"] or (),
         keep=tuple(person for person in keep if isinstance(person, Pick)),

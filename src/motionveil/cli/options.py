@@ -12,12 +12,13 @@ import click
 from click.types import FuncParamType
 
 from .._core.errors import OptionError
-from ..networks.features import FEATURE_EXTRACTORS
 from ..fillers import FILLERS
 from ..flow import FLOW_ESTIMATORS
 from ..networks.engine import ENGINES, PRECISIONS
-from ..obfuscation.factory import DEFAULT_HIDE, check_filler_options
+from ..networks.features import FEATURE_EXTRACTORS
+from ..obfuscation.methods import DEFAULT_HIDE
 from ..obfuscation.presets import PRESETS, Preset, get_preset
+from ..obfuscation.tables import check_filler_options
 from ..pipeline.runner import Window
 from ..video import meaning_of
 from .groups import option_set, panel
@@ -134,10 +135,13 @@ window_options = option_set(
     _input("--frame-rate", type=Number(0.01, 1000), help="Frame rate of a raw stream that does not state it."),
     _input("--strict", is_flag=True, help="Reject damaged or truncated input instead of using what can be read."),
 )  # fmt: skip
-feature_options = option_set(
+_SIZES = option_set(
     click.option("--smallest-person", type=Number(4, 4320), metavar="PIXELS",
                  help="Height of the smallest people to find; less is slower. Default: 40 in frames of 1080 rows."),
     _detection("--short-side", type=Whole(16, 2160), help="Short side to which keyframes are resized for detection."),
+)  # fmt: skip
+feature_options = option_set(
+    _SIZES,
     _network("--features", type=click.Choice(list(FEATURE_EXTRACTORS)), metavar="NAME",
              help=f"Feature extractor: {', '.join(FEATURE_EXTRACTORS)}. Default: the preset's."),
     _network("--weights", metavar="FILE", help="Weights of the feature network, if not in the weights folder."),
@@ -170,9 +174,16 @@ PRESET = panel("Coverage")(
     "and motion. paper: the published method (needs weights). paper_fast: close to it, and much faster. The last two "
     "are for research and protect nobody.",
 )  # fmt: skip
-DETECTOR = _detection(
-    "--detector", metavar="NAME|DIR", help="Also find people with this detector, such as facebook/detr-resnet-50."
-)
+OBJECTS = panel("Regions")("--objects", type=NAMES, help="Also things that --detector knows, such as car,truck,tv.")
+tracking_options = option_set(
+    _detection("--thresholds", type=PAIR, metavar="LOW,HIGH",
+               help="Probability from which a pixel is covered, and from which it belongs to a figure."),
+    _detection("--hold", type=Number(0, 1e6), help="Seconds for which a place stays covered before and after a track."),
+    _detection("--detector", metavar="NAME|DIR",
+               help="Also find people with this detector, such as facebook/detr-resnet-50."),
+    _detection("--keyframe-every", type=Whole(0, 1_000_000), help="Run detection at least every N frames."),
+)  # fmt: skip
+analysis_options = option_set(_SIZES, tracking_options)
 MATCH_FIRST = _detection(
     "--match-first", is_flag=True, default=None, help="Replace each template with its best match in the first frame."
 )
@@ -209,18 +220,17 @@ def preset_of(options: Mapping[str, Any], preset: Preset | None = None) -> Prese
     def given(*names: str) -> dict[str, Any]:
         return {name: options[name] for name in names if options.get(name) is not None}
 
-    preset = preset or get_preset(options["preset"])
+    preset = preset or get_preset(options.get("preset", "secure"))
     features = given(
         "short_side", "smallest_person", "weights", "layer", "facet", "stride", "bins", "placement", "engine",
         "precision",
     )  # fmt: skip
-    preset = preset.with_features(options["features"] or preset.features, **features)
+    preset = preset.with_features(options.get("features") or preset.features, **features)
     flow = given("flow_weights", "flow_iterations", "flow_scale")
     flow = {name.removeprefix("flow_"): value for name, value in flow.items()}
     preset = preset.with_flow(options.get("flow") or preset.flow, **flow)
-    coverage = replace(preset.coverage, **given("margin", "hold", "keyframe_every", "recheck", "match_first"))
-    if options.get("thresholds") is not None:
-        coverage = coverage.with_thresholds(*options["thresholds"])
+    changes = given("thresholds", "margin", "hold", "keyframe_every", "recheck", "match_first")
+    coverage = replace(preset.coverage, **changes)
     # Noise options imply the noise filler, unless another was chosen.
     single = given("grain", "transport", "statistics", "palette", "shading", "face_motion", "same_colours")
     filler: tuple[str, dict[str, Any]] = options.get("filler") or (preset.with_options(**single).filler, {})
@@ -229,4 +239,4 @@ def preset_of(options: Mapping[str, Any], preset: Preset | None = None) -> Prese
         raise OptionError(f"{both[0]} is given both in --filler and as --{both[0]}; omit one of them")
     check_filler_options(name, {**single, **settings})
     preset = preset.with_filler(name, **single, **settings)
-    return replace(preset, coverage=coverage, detector=options.get("detector"), segmenter=options.get("segmenter"))
+    return replace(preset, coverage=coverage, detector=options.get("detector"))

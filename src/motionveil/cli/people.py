@@ -5,21 +5,20 @@ from typing import Any
 
 import click
 
-from ..networks.hub_detector import HubDetector
-from ..people import People
 from ..pipeline.people_list import write_people
 from ..video import source_name
 from .bars import ProgressBar
 from .groups import PanelCommand
-from .options import DETECTOR, OVERWRITE, QUIET, source_of, window_of, window_options
+from .options import OVERWRITE, QUIET, analysis_options, preset_of, source_of, window_of, window_options
 from .terminal import say
 
 
 @click.command(name="people", cls=PanelCommand)
 @click.argument("source", type=click.Path(), metavar="IN")
 @click.option("-o", "--output", type=click.Path(path_type=Path), help="Image to write. Default: NAME_people.png.")
+@click.option("--scene", type=click.Path(path_type=Path), help="The result of: motionveil analyse. No network runs.")
 @OVERWRITE
-@DETECTOR
+@analysis_options
 @window_options
 @QUIET
 def command(source: str, output: Path | None, **options: Any) -> None:
@@ -31,11 +30,9 @@ def command(source: str, output: Path | None, **options: Any) -> None:
     given = source_of(source)
     name, path = source_name(given), Path(str(given))
     target = output or (path.parent if path.exists() else Path()) / f"{Path(name).stem}_people.png"
-    people = None if options["detector"] is None else People(second=HubDetector(options["detector"]))
+    settings = {"scene": options["scene"], "preset": preset_of(options), "window": window_of(options)}
     with ProgressBar(name, quiet=options["quiet"]) as bar:
-        found = write_people(
-            given, target, people=people, overwrite=options["overwrite"], window=window_of(options), on_progress=bar
-        )
+        found = write_people(given, target, overwrite=options["overwrite"], on_progress=bar, **settings)
     if options["quiet"]:
         return
     for each in found:

@@ -18,6 +18,7 @@ from .terminal import say
 
 COMMANDS = {
     "obfuscate": ("motionveil.cli.obfuscate:command", "Hide who is in a video, and keep what they do."),
+    "analyse": ("motionveil.cli.analyse:command", "Find the people in a video once, to render it in many ways."),
     "people": ("motionveil.cli.people:command", "List the people in a video, to hide or keep them by number."),
     "studio": ("motionveil.cli.studio:command", "Choose, check, run and review on a page in the browser."),
     "audit": ("motionveil.cli.audit:command", "Attack an output, and report how much could be recovered."),

@@ -12,9 +12,14 @@ import numpy as np
 from .. import drawing
 from .._core.errors import OptionError, OutputError, TemplateError
 from .._core.types import Point, UInt8Array
+from ..analysis.things import TEMPLATE_THRESHOLDS
+from ..networks.engine import read_vector
 from ..networks.features import FeatureExtractor, PartsEncoder, ViTEncoder
-from ..detection.template_transfer import draw_found
-from ..detection.templates import (
+from ..obfuscation.networks import Networks
+from ..obfuscation.presets import get_preset
+from ..pipeline.runner import Window, first_frames
+from ..selective.template_transfer import choose_templates, draw_found
+from ..selective.templates import (
     GROUPS,
     OBJECT_FEATURES,
     Template,
@@ -30,10 +35,6 @@ from ..detection.templates import (
     template_of,
     user_library_path,
 )
-from ..networks.engine import read_vector
-from ..obfuscation.factory import OBJECT_COVERAGE, Networks, choose_templates
-from ..obfuscation.presets import get_preset
-from ..pipeline.runner import Window, first_frames
 from ..video import read_picture
 from .options import NAMES, PAIR, SECONDS, feature_options, preset_of
 from .terminal import say
@@ -220,10 +221,10 @@ def show(name: str, image: Path, time: float, output: Path | None, overwrite: bo
     drawing.write_image(output, drawing.contact_sheet([("", tiles)], height=min(len(picture), 480)), private=True)
     share = (best >= 0.5).mean()
     say(f"{output}  (maximum similarity {best.max():.2f} at {column},{row}; at least 0.5 in {share:.1%} of the image)")
-    if objects and best.max() < OBJECT_COVERAGE.sure:
+    if objects and best.max() < TEMPLATE_THRESHOLDS[1]:
         say(
             f"motionveil: warning: {name} would not be hidden in this image, which takes a similarity of "
-            f"{OBJECT_COVERAGE.sure:g}; if it is there, add another template from this image, and hide both",
+            f"{TEMPLATE_THRESHOLDS[1]:g}; if it is there, add another template from this image, and hide both",
             error=True,
         )
 

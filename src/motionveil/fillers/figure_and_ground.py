@@ -10,11 +10,10 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.sections import SECTION, Renewals
 from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
-from ..detection.templates import heads_in
 from ..flow import camera_motion
 from ..noise import NoiseField, NoiseStatistics, default_grain, hidden_motion, with_stiff_heads
+from ..noise.region import heads_in
 from .filler import Filler
 
 Ground = Literal["camera", "still"]
@@ -30,7 +29,6 @@ _FAST = 0.25  # speed, in short sides per second, at which figures have two thir
 _AFTERGLOW = 0.12  # half-life of that contrast, in seconds
 _OUTLINE = 0.006  # smoothing of outlines relative to the short side; removes specks, hairstyles and collars
 _EDGE = 1.0  # softness of outlines: standard deviation in pixels, at a short side of 480
-_RENEWING = 10  # frames it takes to renew the noise of a static ground
 
 
 @dataclass(kw_only=True, eq=False)
@@ -48,7 +46,6 @@ class FigureAndGround(Filler):
         grain: Grain of the figures, see `noise.NoiseField`; that of the ground is coarser.
         face_motion: See `MotionNoise`.
         seed: See `MotionNoise`.
-        section: See `MotionNoise`.
 
     Raises:
         OptionError: For an unknown ground.
@@ -67,7 +64,6 @@ class FigureAndGround(Filler):
     grain: float | None = None
     face_motion: bool = False
     seed: int | None = field(default=None, repr=False)  # the repr goes into manifests
-    section: float = field(default=SECTION, repr=False)
 
     def __post_init__(self) -> None:
         if self.ground not in get_args(Ground):
@@ -91,9 +87,9 @@ class _Scene:
         self._settings = settings
         self._device = ops.device_of(first.frames)
         height, width = self._size = first.frames.shape[1], first.frames.shape[2]
-        self._renewals = Renewals(settings.seed, settings.section)
+        generator = np.random.default_rng(settings.seed)
         usual = default_grain(height, width)
-        noise = partial(NoiseField, height, width, palette="calm", generator=self._renewals.first, device=self._device)
+        noise = partial(NoiseField, height, width, palette="calm", generator=generator, device=self._device)
         self._figure = noise(grain=settings.grain or max(4.0, _GRAIN * usual), statistics=_FIGURE)
         self._ground = noise(grain=_GROUND_GRAIN * usual, statistics=_GROUND)
         self._resting, self._head = (
@@ -101,7 +97,6 @@ class _Scene:
             for colour in (_RESTING, _HEAD)
         )
         self._ground_image: DeviceImage | None = None
-        self._to_renew = 0
         self._light: DeviceFloats | None = None
         self._last_pts: Fraction | None = None
 
@@ -117,10 +112,6 @@ class _Scene:
         shape = ops.smooth(ops.as_float32(shape >= 0.5), max(0.7, _EDGE * side / 480))
         seconds = 0.0 if self._last_pts is None else float(pts - self._last_pts)
         self._last_pts = pts
-        if (generator := self._renewals.at(pts)) is not None:
-            self._to_renew = _RENEWING
-            self._figure.renew(generator)
-            self._ground.renew(generator)
         if flow is None:
             self._light, self._ground_image = None, self._ground.advance(None)
             noise = self._figure.advance(None, shape)
@@ -128,9 +119,6 @@ class _Scene:
             flow = flow if self._settings.face_motion else with_stiff_heads(flow, heads)
             camera, own = camera_motion(flow, shape), hidden_motion(flow, shape)
             moving = camera if self._settings.ground == "camera" else None
-            if moving is None and self._to_renew:
-                moving = ops.zeros((1, 1, 2), device=self._device)
-            self._to_renew = max(0, self._to_renew - 1)
             if self._ground_image is None or moving is not None:
                 self._ground_image = self._ground.advance(moving)
             noise = self._figure.advance(own, shape)

@@ -6,11 +6,9 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from .. import ops
-from .._core.sections import SECTION, Renewals
 from .._core.types import Clip, DeviceFrames, DeviceImage
-from ..detection.templates import heads_in
 from ..noise import NoiseField, NoiseStatistics, Palette, Transport, draw_noise, statistics_of
-from ..noise.region import hidden_motion, relief, with_stiff_heads
+from ..noise.region import heads_in, hidden_motion, relief, with_stiff_heads
 from .filler import Filler
 
 
@@ -28,7 +26,6 @@ class MotionNoise(Filler):
             rigidly.
         seed: None draws from the operating system's entropy and stores nothing. With a known seed, results are
             reproducible, and pixels that are not fully covered can be recovered.
-        section: Seconds after which all noise has been replaced, see `sections.Renewals`.
 
     Raises:
         OptionError: For invalid settings.
@@ -46,7 +43,6 @@ class MotionNoise(Filler):
     shading: bool = True
     face_motion: bool = False
     seed: int | None = field(default=None, repr=False)  # the repr goes into manifests
-    section: float = field(default=SECTION, repr=False)
 
     def __post_init__(self) -> None:
         self.statistics = statistics_of(self.statistics)
@@ -59,7 +55,6 @@ class MotionNoise(Filler):
     def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """The noise for each clip."""
         noise_field: NoiseField | None = None
-        renewals = Renewals(self.seed, self.section)
         for clip in clips:
             unknown = (None,) * len(clip)
             noise_field = noise_field or NoiseField(
@@ -68,16 +63,14 @@ class MotionNoise(Filler):
                 grain=self.grain,
                 statistics=statistics_of(self.statistics),
                 palette=self.palette,
-                generator=renewals.first,
+                generator=np.random.default_rng(self.seed),
                 device=ops.device_of(clip.frames),
                 planar=ops.weights_of(clip.frames),
             )
             flows, whats = clip.flow_to_previous or unknown, clip.what or unknown
             opacities = unknown if clip.opacity is None else clip.opacity
             noise = []
-            for time, flow, opacity, what in zip(clip.pts, flows, opacities, whats, strict=True):
-                if (generator := renewals.at(time)) is not None:
-                    noise_field.renew(generator)
+            for flow, opacity, what in zip(flows, opacities, whats, strict=True):
                 light = None
                 # Particles move with the hidden region, and noise images with the whole scene.
                 if self.transport == "particles" and opacity is not None:
@@ -98,7 +91,6 @@ class IidNoise(Filler):
         grain: See `noise.draw_noise`.
         statistics: Colour statistics, as an object or a name in `noise.STATISTICS`.
         seed: See `MotionNoise`.
-        section: See `MotionNoise`.
 
     Example:
         ```
@@ -109,7 +101,6 @@ class IidNoise(Filler):
     grain: float = 1.0
     statistics: NoiseStatistics | str = "kinetics"
     seed: int | None = field(default=None, repr=False)
-    section: float = field(default=SECTION, repr=False)
 
     def __post_init__(self) -> None:
         self.statistics = statistics_of(self.statistics)
@@ -121,14 +112,9 @@ class IidNoise(Filler):
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """Independent noise for each frame."""
-        renewals = Renewals(self.seed, self.section)
-        generator = renewals.first
+        generator = np.random.default_rng(self.seed)
         for clip in clips:
-            noise = []
-            for time in clip.pts:
-                generator = renewals.at(time) or generator
-                noise.append(self._draw(clip, generator))
-            yield ops.stack(noise)
+            yield ops.stack([self._draw(clip, generator) for _ in clip.pts])
 
     def _draw(self, clip: Clip, generator: np.random.Generator) -> DeviceImage:
         statistics = statistics_of(self.statistics)

@@ -1,8 +1,8 @@
-"""Feature extractors: networks that compute dense descriptors of frames, or only of the windows where people may be."""
+"""Feature extractors: networks that compute dense descriptors of frames."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass, field
 from functools import partial
@@ -14,7 +14,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError, WeightsError
-from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
+from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, Point, UInt8Array
 from . import dinov2
 from .engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from .weights import ASSETS, WEIGHTS, find_weights, weights_sha256
@@ -24,7 +24,6 @@ MULTIPLE = 32  # the parts encoder halves its input five times
 _STRIDE = 4  # pixels of its input per descriptor
 PERSON = 40  # minimum height of a detectable person, in pixels of the network's input
 _DETAIL, _MAX_DETAIL = 1080, 4320  # default and maximum short side of the high-resolution pass
-_UPRIGHT = 0.9  # cosine threshold that upright people often reach, and little else
 _COARSE, _FINE = 0.2, 0.15  # confidence thresholds for detections of a coarse level, and for confirming them
 _CONFIRMED = 0.25  # minimum fraction of the cells of a coarse detection that the finer level must confirm
 _SIGNS_MULTIPLE, _SIGNS_LARGEST = 16, 1080  # signs encoder input: size multiple, maximum short side
@@ -83,22 +82,6 @@ class Detailed(Protocol):
 
     def in_detail(self, height: int, width: int) -> FeatureExtractor | None:
         """A compatible full-resolution extractor for this frame size; None if the resolution is no higher."""
-
-
-@runtime_checkable
-class Focusing(Protocol):
-    """An extractor that can skip parts of frames."""
-
-    def within(self, frames: DeviceFrames, focus: ops.Mask) -> DescriptorGrid:
-        """Compute descriptors at least inside a mask (h, w) that spans the frames. The others may be zero."""
-
-
-@runtime_checkable
-class OrientationAware(Protocol):
-    """An extractor that can also estimate the orientation of a frame."""
-
-    def people_by_turn(self, frame: DeviceImage) -> Sequence[float]:
-        """The fractions of a frame (H, W, 3) with confident detections, after 0 to 3 clockwise quarter turns."""
 
 
 def fitting_size(height: float, width: float, multiple: int) -> tuple[int, int]:
@@ -173,18 +156,10 @@ class PartsEncoder:
 
     def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, 64) of (T, H, W, 3) uint8 RGB frames; cells are 4x4 input pixels."""
-        return self.within(frames, np.ones((1, 1), bool))
-
-    def within(self, frames: DeviceFrames, focus: ops.Mask) -> DescriptorGrid:
-        """See `Focusing`. Coarse levels process whole frames, and add their detections to the focus."""
-        if self.smallest_person is not None:  # such people may leave no trace at lower resolutions
-            focus = np.ones_like(focus)
         sizes = (self.input_size(frames.shape[1], frames.shape[2], level) for level in range(self.levels))
         images, *smaller = (_resized(frames, size) for size in sizes)
         levels = [self._run(each) for each in smaller]
-        masks = [focus, *(ops.to_host(certainty).max(0) >= _COARSE for _, certainty in levels)]
-        blocks = (images.shape[1] // MULTIPLE, images.shape[2] // MULTIPLE)
-        descriptors, certainty = self._run_blocks(images, np.max([pooled(mask, blocks) for mask in masks], 0))
+        descriptors, certainty = self._run_tiles(images)
         cells = (descriptors.shape[1], descriptors.shape[2])
         for level in levels:
             for index, (coarse, coarse_certainty) in enumerate(zip(*level, strict=True)):
@@ -207,16 +182,10 @@ class PartsEncoder:
             short_side = min(round(min(height, width) * PERSON / self.smallest_person), _MAX_DETAIL)
         return self.at(short_side) if short_side > 1.1 * self.short_side else None
 
-    def people_by_turn(self, frame: DeviceImage) -> list[float]:
-        """See `OrientationAware`. Runs the coarsest level only."""
-        small = ops.resize_image(frame, self.input_size(frame.shape[0], frame.shape[1], self.levels - 1))[None]
-        certainties = (self.network(ops.turn(small, quarters))[1] for quarters in range(4))
-        return [float((ops.to_host(certainty) >= _UPRIGHT).mean()) for certainty in certainties]
-
-    def _run_blocks(self, images: DeviceFrames, blocks: ops.Mask) -> tuple[DeviceFloats, DeviceFloats]:
-        """Like `_run`, on a mask of blocks of 32 pixels. Results are zero far from these."""
-        parts = [each for window in windows(blocks) for each in tiles(window)]
-        if blocks.all() and len(parts) == 1:
+    def _run_tiles(self, images: DeviceFrames) -> tuple[DeviceFloats, DeviceFloats]:
+        """Like `_run`, but large images are split, which bounds the memory."""
+        parts = [*tiles((0, images.shape[1] // MULTIPLE, 0, images.shape[2] // MULTIPLE))]
+        if len(parts) == 1:
             return self._run(images)
         shape, device = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE), ops.device_of(images)
         descriptors, certainty = ops.zeros((*shape, self.channels), device=device), ops.zeros(shape, device=device)
@@ -379,9 +348,13 @@ class ViTEncoder:
             digest = str(WEIGHTS[backbone].sha256)  # descriptors of the embedded copy match those of the original
         else:
             path = find_weights(backbone, weights)
-            calibration = None if examples is None else lambda shapes: [_resized(examples, shapes[0], ops.resize_lanczos)]
+            calibration = (
+                None if examples is None else lambda shapes: [_resized(examples, shapes[0], ops.resize_lanczos)]
+            )
             source, digest = self._source(path, layer, stride), weights_sha256(path)
-            self.network = load_network(source, engine=engine, precision=precision, threads=threads, examples=calibration)
+            self.network = load_network(
+                source, engine=engine, precision=precision, threads=threads, examples=calibration
+            )
         if self.short_side < self.patch:
             raise OptionError(
                 f"a short side of {self.short_side} pixels is smaller than one patch ({self.patch}); choose a "
@@ -491,52 +464,9 @@ FEATURE_EXTRACTORS: Mapping[str, Callable[..., FeatureExtractor]] = {
 """Feature extractors by name. To add one, write a class and add a line here."""
 
 
-_WORTHWHILE = 0.75  # above this fraction of a frame, processing all of it is just as fast
-# Sides of windows in cells, from the size of the encoder's training crops. Few, as each size is compiled.
-_SIDES = (7, 10, 14, 20, 28, 40)
 _MAX_CELLS = 560  # of a tile; the memory that a network needs grows with its input
 
 Window = tuple[int, int, int, int]  # top, bottom, left and right, in cells
-
-
-def pooled(mask: ops.Mask, shape: tuple[int, int]) -> ops.Mask:
-    """Resize a mask (h, w) to another grid, without losing any of its cells."""
-    for axis, length in enumerate(shape):
-        if length != mask.shape[axis]:
-            mask = np.logical_or.reduceat(mask, np.arange(length) * mask.shape[axis] // length, axis)
-    return mask
-
-
-def mask_of(boxes: Iterable[Float32Array], size: tuple[int, int], shape: tuple[int, int]) -> ops.Mask:
-    """Draw boxes (x0, y0, x1, y1), in pixels of a frame of `size`, into a mask of `shape`."""
-    mask, scale = np.zeros(shape, bool), np.tile(np.divide(shape, size)[::-1], 2)
-    for box in boxes:
-        left, top, right, bottom = (box[:4] * scale).clip(0).astype(int)
-        mask[top : bottom + 1, left : right + 1] = True
-    return mask
-
-
-def windows(mask: ops.Mask) -> list[Window]:
-    """Disjoint rectangles that contain a mask (h, w), with one cell of context."""
-    mask = ops.dilate_mask(mask, 1)
-    while True:
-        count, numbers = ops.pieces(mask)
-        tight = (ops.box_of(numbers == number) for number in range(1, count + 1))
-        boxes = [(_widened(rows, mask.shape[0]), _widened(columns, mask.shape[1])) for rows, columns in tight]
-        if all(mask[box].all() for box in boxes):
-            break
-        for box in boxes:
-            mask[box] = True
-    if mask.mean() >= _WORTHWHILE:
-        return [(0, mask.shape[0], 0, mask.shape[1])]
-    return [(rows.start, rows.stop, columns.start, columns.stop) for rows, columns in boxes]
-
-
-def _widened(cells: slice, length: int) -> slice:
-    """Extend a range to the next of `_SIDES`, within an axis of this length."""
-    side = min(side for side in (*_SIDES, length) if side >= cells.stop - cells.start)
-    start = min(max(0, (cells.start + cells.stop - side) // 2), length - side)
-    return slice(start, start + side)
 
 
 def tiles(window: Window) -> Iterator[tuple[Window, Window]]:

@@ -1,4 +1,4 @@
-"""Object detectors and video segmenters of the Hugging Face hub. They are read from a folder or the hub's cache."""
+"""Object detectors of the Hugging Face hub. They are read from a folder or the hub's cache."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from copy import copy
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Self, cast
+from typing import Any, Self
 
 import numpy as np
 from safetensors import SafetensorError
@@ -15,9 +15,9 @@ from safetensors import SafetensorError
 from .. import ops
 from .._core.errors import DependencyError, OptionError, WeightsError
 from .._core.types import DeviceImage, Float32Array
+from .boxes import non_maximum_suppression
 from .engine import ModuleSource, load_network
 from .weights import weights_sha256
-from ..detection.people import Segmenter, non_maximum_suppression
 
 FILES = ("config.json", "preprocessor_config.json", "model.safetensors")
 _PACKAGES = "a network of the hub needs torch and transformers; install them with: pip install 'motionveil[hub]'"
@@ -116,11 +116,6 @@ class HubDetector:
             boxes[:, 4] = (_ZERO_SHOT_GAIN * boxes[:, 4]).clip(0, 1)
         boxes[:, :4] = boxes[:, :4].clip(0, [width, height] * 2)
         return non_maximum_suppression(boxes[boxes[:, 4] >= least], _SAME)
-
-
-def load_segmenter(name: str, side: int = 512) -> Segmenter:
-    """Load SAM 2 or 2.1, see `networks.video_segmenter`. name, errors: see `HubDetector`."""
-    return cast(Segmenter, _load("video_segmenter", "VideoSegmenter", _folder_of(name, "segmenter", FILES[::2]), side))
 
 
 def _load(module: str, kind: str, folder: Path, *options: object) -> Any:

@@ -44,7 +44,9 @@ class PoseEstimator:
             and the confidence that the square shows a person, from 0 to 1.
         """
         matrix = square.matrix(_SIDE)
-        found, confidence = self._network(ops.sample_affine(image, matrix, (_SIDE, _SIDE))[None].astype(np.float32) / 255)
+        found, confidence = self._network(
+            ops.sample_affine(image, matrix, (_SIDE, _SIDE))[None].astype(np.float32) / 255
+        )
         raw = ops.to_host(found).reshape(-1, 5)[:_JOINTS]
         visibility = 1 / (1 + np.exp(-raw[:, 3].clip(-30, 30)))
         joints = np.column_stack([raw[:, :2] @ matrix[:, :2].T + matrix[:, 2], visibility])

@@ -77,9 +77,7 @@ def _read_table(path: Path) -> Iterator[Weights]:
             yield Weights(**entry)
 
 
-WEIGHTS: Mapping[str, Weights] = {
-    weights.name: weights for weights in _read_table(ASSETS / "weights.toml")
-}
+WEIGHTS: Mapping[str, Weights] = {weights.name: weights for weights in _read_table(ASSETS / "weights.toml")}
 """Weights by name. None are part of the package, and none are downloaded without being requested."""
 
 

@@ -109,10 +109,6 @@ class NoiseField:
         top, left = rows.start * self._factor, columns.start * self._factor
         return ops.enlarge(self._blank, self._coloured(level), self._factor, top, left)
 
-    def renew(self, generator: np.random.Generator) -> None:
-        """Replace the noise within a few frames by noise from this generator alone, see `sections.Renewals`."""
-        (self.image or self._particles).renew(generator)
-
     def _coloured(self, level: DeviceFloats) -> DeviceImage:
         """Map a field (h, w, C) in [-1, 1] to colours (h, w, 3)."""
         shown = ops.as_uint8(self._middle + self._half * level)

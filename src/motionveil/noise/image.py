@@ -101,11 +101,6 @@ class NoiseImage:
             noise = ops.mix(noise, first, others[0], second, (1 - first - second) * self.mean)
         return ops.resize_image(noise, self.frame_size)
 
-    def renew(self, generator: np.random.Generator) -> None:
-        """Reset the sampling positions from this generator, independently of earlier frames. Keeps the image."""
-        if self.transport is not None:
-            self.transport.renew(generator)
-
     def _sample(self, displacement: DeviceFloats) -> DeviceImage:
         """Sample the noise image at displaced pixels."""
         points = self._grid + ops.resize_flow(displacement, self.size)
@@ -165,11 +160,6 @@ class AccumulatedTransport:
             return [Layer(self.displacement)]
         angle = np.pi / 2 * self.age / (_FADE + 1)
         return [Layer(self.displacement, float(np.cos(angle))), Layer(self.next_displacement, float(np.sin(angle)))]
-
-    def renew(self, generator: np.random.Generator) -> None:
-        """Start a regeneration, and drop any that is in progress."""
-        self.generator = generator
-        self.next_displacement, self.age = self._random_offset(), 0
 
     def _random_offset(self) -> DeviceFloats:
         """Displacements (h, w, 2) to one random position of the noise."""

@@ -76,12 +76,6 @@ class ParticleField:
         part = ops.box_of(visible, 2)
         return self._draw(self.particles, part), part
 
-    def renew(self, generator: np.random.Generator) -> None:
-        """Fade out all particles, and draw new ones independently of them, from this generator."""
-        self.generator = generator
-        if self.particles is not None:
-            self.particles["leaving"] = True
-
     def _active_area(self, visible: ops.Mask) -> ops.Mask:
         """Where particles are needed: in and near the visible region, on the grid with its border."""
         padded = np.pad(visible, self.border, mode="edge").astype(np.float32)

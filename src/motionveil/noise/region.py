@@ -6,7 +6,7 @@ import numpy as np
 import numpy.typing as npt
 
 from .. import ops
-from .._core.types import DeviceFloats, Float32Array
+from .._core.types import DeviceFloats, Float32Array, Part, UInt8Array
 
 _RIM = 0.02  # width of the rim of a region, in which flow is partly that of the background, relative to the short side
 _RIM_WEIGHT = 0.005  # weight of the flow there; above 0 for narrow regions, which consist of a rim only
@@ -129,3 +129,9 @@ def relief(opacity: DeviceFloats, heads: Float32Array | None = None) -> DeviceFl
     down, across = np.gradient(ops.smooth(cast(Float32Array, height), _RELIEF_SIGMA))
     lit = (_NORMAL_Z * _LIGHT[2] - across * _LIGHT[0] - down * _LIGHT[1]) / np.sqrt(across**2 + down**2 + _NORMAL_Z**2)
     return ops.to_device(np.asarray(2 * lit.clip(0, 1) - 0.9, np.float32), ops.device_of(opacity))
+
+
+def heads_in(what: UInt8Array | None) -> Float32Array | None:
+    """A mask of heads, (h, w) float32, given an entry of `Clip.what`; None if there are none."""
+    heads = None if what is None else (what == Part.HAIR) | (what == Part.FACE)
+    return None if heads is None or not heads.any() else heads.astype(np.float32)

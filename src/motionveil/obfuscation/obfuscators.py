@@ -2,15 +2,15 @@
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from .. import ops
 from .._core.concurrency import fork
-from .._core.types import Clip, DeviceFloats, DeviceFrames
-from ..fillers import Filler, StandIn
+from .._core.types import Clip, DeviceFloats, DeviceFrames, Region
+from ..fillers import Filler
 from ..flow import FlowEstimator, with_motion
-from ..people import People, level_gait
-from ..regions import FigureOnGround, Region, everything_in, seen
+from ..rendering.selection import Selection
+from ..selective.template_transfer import Choice
 
 Item = TypeVar("Item")
 
@@ -58,8 +58,8 @@ class Selective:
     Args:
         region: Where to replace pixels.
         filler: What to replace them with.
-        flow: Optical flow estimator.
-        people: Detects people, if the region or the filler needs them.
+        flow: Optical flow estimator; None if the region is a `Selection` whose scene has all the motion that is needed.
+        choice: The templates of the published method, for previews and manifests.
 
     Example:
         ```
@@ -69,11 +69,13 @@ class Selective:
         ```
     """
 
-    def __init__(self, region: Region, filler: Filler, flow: FlowEstimator, people: People | None = None) -> None:
+    def __init__(
+        self, region: Region, filler: Filler, flow: FlowEstimator | None, *, choice: Choice | None = None
+    ) -> None:
         self.region = region
         self.filler = filler
         self.flow = flow
-        self.people = people
+        self.choice = choice or Choice(())
 
     def __repr__(self) -> str:
         return f"Selective({self.region!r}, {self.filler!r}, {self.flow!r})"
@@ -81,7 +83,7 @@ class Selective:
     @property
     def draws_figures(self) -> bool:
         """Whether whole frames are replaced, and the selection is the figure in them."""
-        return any(isinstance(region, FigureOnGround) for region in everything_in(self.region))
+        return isinstance(self.region, Selection) and self.region.on_ground
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Clip]:
         """The obfuscated clips."""
@@ -92,12 +94,8 @@ class Selective:
 
         stage: wraps the stream between two steps; with `concurrency.Stages`, the steps run concurrently.
         """
-        analysed = stage(with_motion(stage(clips), self.flow))
-        if self.people is not None:
-            analysed = stage(self.people.stream(analysed))
-            if isinstance(self.filler, StandIn) and self.filler.level_gait:
-                analysed = level_gait(analysed)
-        covered, for_filler = fork(stage(self._with_opacity(analysed)))
+        moving = stage(clips) if self.flow is None else stage(with_motion(stage(clips), self.flow))
+        covered, for_filler = fork(stage(self._with_opacity(moving)))
         for clip, filling in zip(covered, self.filler.stream(for_filler), strict=True):
             assert clip.opacity is not None
             frames = [
@@ -107,11 +105,11 @@ class Selective:
             result = Clip(ops.stack(frames), clip.start, clip.pts, clip.flow_to_previous)
             yield Explained(clip, filling, result)
 
-    def _with_opacity(self, analysed: Iterable[Clip]) -> Iterator[Clip]:
-        """Set `opacity`, `what` and `shown` of clips."""
-        clips, for_region = fork(analysed)
-        for clip, result in zip(clips, seen(self.region, for_region), strict=True):
-            yield replace(clip, opacity=result.opacity, what=result.what, shown=result.shown)
+    def _with_opacity(self, clips: Iterable[Clip]) -> Iterator[Clip]:
+        if isinstance(self.region, Selection):
+            return self.region.covered(clips)
+        own, for_region = fork(clips)
+        return (replace(clip, opacity=each) for clip, each in zip(own, self.region.stream(for_region), strict=True))
 
 
 def gpu_of(method: Obfuscator) -> ops.Device:
@@ -123,8 +121,11 @@ def gpu_of(method: Obfuscator) -> ops.Device:
     """
     if not isinstance(method, Selective):
         return None
-    parts = [method.flow, *(r.extractor for r in everything_in(method.region) if hasattr(r, "extractor"))]
-    parts += [] if method.people is None else [method.people]
+    region: Any = method.region
+    if isinstance(region, Selection) and (region.scene is not None or region.live is not None):
+        return None
+    region = getattr(region, "saliency", None) or region
+    parts = [method.flow, *([region.extractor] if hasattr(region, "extractor") else ())]
     devices = {getattr(part, "device", "cpu") for part in parts}
     return None if len(devices) > 1 or devices == {"cpu"} else devices.pop()
 

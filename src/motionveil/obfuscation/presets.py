@@ -11,8 +11,10 @@ from pathlib import Path
 from typing import Any
 
 from .._core.errors import OptionError
+from ..analysis.people import THRESHOLDS
+from ..analysis.tuning import Tuning
 from ..fillers import FILLERS, StandIn
-from ..regions import Coverage
+from ..selective.saliency import Coverage
 
 
 @dataclass(frozen=True)
@@ -30,10 +32,8 @@ class Preset:
         filler: A name in `FILLERS`.
         filler_options: Its options; ``statistics="video"`` measures those of the video.
         detector: A second detector of people, and of objects, see `HubDetector`; None for the embedded one alone.
-        segmenter: SAM 2 for people who stay visible, see `load_segmenter`; None for the embedded detector.
         strict: Enforce privacy: everything requested must be hidden, and noise must reveal nothing but motion.
-        on_ground: Whether whole frames are replaced, and the selection is the figure in them, see
-            `regions.FigureOnGround`.
+        on_ground: Whether whole frames are replaced, and the selection is the figure in them.
 
     Raises:
         OptionError: If `strict` conflicts with other settings.
@@ -51,7 +51,6 @@ class Preset:
     detector: str | None = None
     strict: bool = False
     on_ground: bool = False
-    segmenter: str | None = None
 
     def __post_init__(self) -> None:
         if self.strict and self.coverage.match_first:
@@ -69,6 +68,11 @@ class Preset:
     def covers_all(self) -> bool:
         """Whether whole frames are replaced: by `on_ground`, or because the filler also draws the ground."""
         return self.on_ground or getattr(FILLERS.get(self.filler), "draws_ground", False)
+
+    @property
+    def tracks_people(self) -> bool:
+        """Whether people are hidden according to a scene. Otherwise by the saliency of templates, as published."""
+        return self.strict and self.features == "parts"
 
     def for_still(self) -> Preset:
         """A copy for single images, with `still_options`."""
@@ -109,11 +113,7 @@ class Preset:
         return {
             **{key: getattr(self, key) for key in ("name", "features", "flow", "filler", "strict")},
             **({"on_ground": True} if self.on_ground else {}),
-            **{  # names on the hub as they are; folders without their place
-                key: Path(name).name if Path(name).is_dir() or Path(name).is_absolute() else name
-                for key in ("detector", "segmenter")
-                if (name := getattr(self, key))
-            },
+            **({} if self.detector is None else {"detector": _name_of(self.detector)}),
             "coverage": self.coverage.as_record(),
             **{key: plain(value) for key, value in vars(self).items() if key.endswith("_options")},
         }
@@ -127,6 +127,11 @@ class Preset:
             raise OptionError(f"invalid settings for this version of motionveil ({error})") from error
 
 
+def _name_of(network: str) -> str:
+    """A name on the hub as it is; a folder without its place."""
+    return Path(network).name if Path(network).is_dir() or Path(network).is_absolute() else network
+
+
 _PAPER = Preset(
     name="paper",
     coverage=Coverage(combine="mean"),
@@ -137,20 +142,20 @@ _PAPER = Preset(
 _SECURE = Preset(
     name="secure",
     coverage=Coverage(
-        combine="max", thresholds=(0.25, 0.37), sure=0.7, head_gain=1.7, margin=0.01, head_margin=0.15, hold=1.0,
-        look_back=0.5, keyframe_every=9, keyframe_seconds=0.3, surprise=0.001, sweep_seconds=4.0,
+        thresholds=THRESHOLDS,
+        margin=0.015,
+        hold=Tuning.hold,
+        keyframe_every=16,
+        keyframe_seconds=Tuning.keyframe_seconds,
     ),
-    feature_options={"short_side": 448, "levels": 2},
+    feature_options={"levels": 2},
     still_options={"mirrored": True},
     filler="stand_in",
     strict=True,
-)  # fmt: skip
-# Whole frames are replaced, so that missed people are hidden too. Margins are not needed, and outlines should be exact.
-_OUTLINES = Coverage(
-    combine="max", thresholds=(0.2, 0.4), sure=0.64, head_gain=1.6, keyframe_every=2, keyframe_seconds=0.2,
-    between="mixed", surprise=0.001,
-)  # fmt: skip
-_FAST = Coverage(combine="mean", keyframe_every=8, keyframe_seconds=1.0, between="mixed", recheck=0.15)
+)
+# Whole frames are replaced, so that missed people are hidden too, and margins are not needed.
+_OUTLINES = replace(_SECURE.coverage, margin=0.0)
+_FAST = Coverage(combine="mean", keyframe_every=8, keyframe_seconds=1.0, recheck=0.15)
 PRESETS = {
     "secure": _SECURE,
     "figure_ground": replace(

@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 
-from ..detection.templates import GROUPS
 from ..fillers import GaussianBlur, MeanFill, MotionNoise, Pixelation, Resampling
+from ..selective.templates import GROUPS
 from ..video import Encoding
-from .factory import make_filler
 from .presets import Preset
+from .tables import make_filler
 
 _SAFE = "choose --filler stand_in, or --filler solid where motion does not matter"
 _FILLERS: dict[type, str] = {
@@ -28,7 +28,7 @@ def weaknesses(
 ) -> tuple[str, ...]:
     """List the known weaknesses of settings, a sentence each. The preset `secure` has none.
 
-    hide: names of templates, without groups. strength: see `regions.Strength`.
+    hide: names of templates, without groups. strength: see `Where.strength`.
     """
     encoding = encoding or Encoding()
     shows_background, opaque_from = not preset.covers_all, preset.coverage.thresholds[1]
@@ -66,10 +66,10 @@ def weaknesses(
         verb = "may stay" if missing == ["hair"] else "stays" if len(missing) == 1 else "stay"
         found.append(f"{', '.join(missing)} {verb} visible, and faces identify people; choose --hide head or person")
     if preset.strict and not preset.coverage.hold and shows_background:
-        found.append("people are visible in frames in which the network misses them; choose --hold 1")
+        found.append("people are visible in frames in which the network misses them; omit --hold")
     if preset.strict and preset.features != "parts":
         found.append(
-            f"the preset {preset.name} was evaluated with the embedded encoder only; with other features, check "
+            f"with other features than parts, the preset {preset.name} tracks nobody and was not evaluated; check "
             "--preview and adjust --thresholds"
         )
     if seed is not None:

@@ -9,7 +9,7 @@ import numpy as np
 from .. import drawing, ops
 from .._core.types import UInt8Array, VideoInfo
 from ..obfuscation.obfuscators import Explained
-from ..regions import Doubt
+from ..scene.scene import Doubt
 from ..video import Encoding, VideoWriter
 
 _MAX_PANEL = 320  # height in pixels; at most half that of typical videos, so that downsampled frames can be reused
@@ -25,7 +25,7 @@ class Preview:
         info: Properties of the source.
         opacity: Whether to include the opacity.
         figures: Whether to show the figures instead of the opacity, which is 1 where whole frames are replaced.
-        doubts: Moments to mark with a box, for a second each. The list may grow during the run.
+        doubts: Moments to mark with a box, for a second each.
         overwrite: Replace an existing file.
     """
 
@@ -58,7 +58,7 @@ class Preview:
                 marked = drawing.overlay(before, covered)
                 x, y = self._size[1] / original.frames.shape[2], self._size[0] / original.frames.shape[1]
                 for doubt in self._doubts:
-                    if doubt.time <= pts <= doubt.time + 1:
+                    if abs(pts - doubt.time) <= 0.5:
                         left, top, width, height = doubt.box
                         drawing.outline(marked, (left * x, top * y, width * x, height * y))
                 panels = {"input": before, "figure" if self._figures else "opacity": marked, "output": after}

@@ -15,10 +15,10 @@ import numpy as np
 
 from .._core.atomic_files import read_small_text
 from .._core.errors import InputError
-from ..detection.templates import TemplateLibrary, default_library
 from ..obfuscation.obfuscators import Obfuscator, Selective
 from ..obfuscation.presets import Preset
-from ..regions import TemplateSaliency, Where, everything_in
+from ..rendering.selection import Where
+from ..selective.templates import TemplateLibrary, default_library
 from ..video import file_of, source_name
 from .output_paths import side_paths
 
@@ -86,23 +86,17 @@ def seed_text(seed: int | None) -> str:
     return "drawn by the system, not kept" if seed is None else "given by the user, not kept"
 
 
-def templated_in(method: Obfuscator) -> list[TemplateSaliency]:
-    """All regions of a method that use templates."""
-    parts = everything_in(method.region) if isinstance(method, Selective) else []
-    return [region for region in parts if isinstance(region, TemplateSaliency)]
-
-
 def settings_of(method: Obfuscator, window: Any, encoding: Any) -> dict[str, Any]:
     """Describe a method, window and encoding for a manifest."""
     if not isinstance(method, Selective):
         description = method.as_record() if hasattr(method, "as_record") else repr(method)
         return {"obfuscator": description, "window": window, "encoding": encoding}
-    templated = next(iter(templated_in(method)), None)
+    templated = getattr(method.region, "saliency", None) or method.region
     return {
         "preset": None,
         "region": repr(method.region),
-        "coverage": None if templated is None else templated.coverage,
-        "extractor": repr(None if templated is None else templated.extractor),
+        "coverage": getattr(templated, "coverage", None),
+        "extractor": repr(getattr(templated, "extractor", None)),
         "flow": repr(method.flow),
         "filler": repr(method.filler),
         "window": window,
@@ -111,9 +105,7 @@ def settings_of(method: Obfuscator, window: Any, encoding: Any) -> dict[str, Any
     }
 
 
-def make_record(
-    *, source: str | Path | int, digest: str | None, target: Path, output: Path, versions: Any = None, **more: Any
-) -> bytes:
+def make_record(*, source: str | Path | int, digest: str | None, target: Path, output: Path, **more: Any) -> bytes:
     """Create a run manifest as JSON, with further entries, such as `settings`, see `settings_of`.
 
     It never includes directory names, URL passwords, query strings, or the seed. Names that are not valid Unicode
@@ -126,7 +118,7 @@ def make_record(
         "source": {"name": source_name(source), "sha256": digest},
         "output": {"name": target.name, "sha256": file_digest(output)},
         **plain(more),
-        "versions": versions or library_versions(),
+        "versions": library_versions(),
     }
     return (json.dumps(record, indent=2, ensure_ascii=False) + "\n").encode("utf-8", "backslashreplace")
 

@@ -8,13 +8,13 @@ from typing import Any, Literal
 import numpy as np
 
 from .._core.errors import InputError, OptionError
-from .._core.types import Clip, UInt8Array
+from .._core.types import Clip, UInt8Array, VideoInfo
 from ..fillers import Filler
-from ..flow import DISFlow
-from ..obfuscation.factory import Networks, assemble, choose_region, where_of
-from ..obfuscation.obfuscators import Obfuscator, Selective
+from ..obfuscation.methods import build_obfuscator
+from ..obfuscation.networks import Networks
+from ..obfuscation.obfuscators import Obfuscator
 from ..obfuscation.presets import Preset
-from ..regions import Where
+from ..rendering.selection import Where
 
 Channels = Literal["rgb", "bgr"]  # order of the channels; that of OpenCV is "bgr"
 
@@ -34,7 +34,7 @@ def obfuscate_frames(
 ) -> Iterator[UInt8Array]:
     """Obfuscate the frames of one video, one by one, for programs that read and write video themselves.
 
-    The first result is delayed by up to a second of frames, because people are covered from before their first
+    The first result is delayed by up to two seconds of frames, because people are covered from before their first
     detection. Pass the frames of one video only; motion is estimated from each frame to the next.
 
     Args:
@@ -61,7 +61,9 @@ def obfuscate_frames(
             cv2.imshow("veiled", veiled)
         ```
     """
-    method = obfuscator or _method(hide, where, preset, filler, networks, seed, still=False)
+    method = obfuscator or build_obfuscator(
+        hide=hide, where=where, preset=preset, filler=filler, networks=networks, seed=seed
+    )
     if not frame_rate > 0:
         raise OptionError(f"the frame rate must be above 0, not {frame_rate}")
     return _obfuscated(method, frames, Fraction(frame_rate).limit_denominator(1001), _order(channels))
@@ -80,7 +82,7 @@ def obfuscate_image(
 ) -> UInt8Array:
     """Obfuscate one image, (H, W, 3) uint8.
 
-    Detection runs at a higher resolution than for video. Keyword arguments are the same as for `obfuscate_frames`.
+    Keyword arguments are the same as for `obfuscate_frames`.
 
     Returns:
         (H, W, 3) uint8, a new array.
@@ -93,7 +95,10 @@ def obfuscate_image(
         veiled = obfuscate_image(read_picture("photo.jpg"), hide="face")
         ```
     """
-    method = _method(hide, where, preset, filler, networks, seed, still=True)
+    info = VideoInfo(0, 0, Fraction(25), 1, None, "image", "rgb24", is_image=True)
+    method = build_obfuscator(
+        hide=hide, where=where, preset=preset, filler=filler, networks=networks, seed=seed, info=info
+    )
     (result,) = _obfuscated(method, [image], Fraction(25), _order(channels))
     return result
 
@@ -103,23 +108,6 @@ def _order(channels: Channels) -> slice:
     if channels not in ("rgb", "bgr"):
         raise OptionError(f"channels must be 'rgb' or 'bgr', not {channels!r}")
     return slice(None, None, -1 if channels == "bgr" else 1)
-
-
-def _method(
-    hide: str | Sequence[str] | None,
-    where: Where | None,
-    preset: str | Preset | None,
-    filler: str | Filler | None,
-    networks: Networks | None,
-    seed: int | None,
-    *,
-    still: bool,
-) -> Selective:
-    if networks is not None and preset is not None:
-        raise OptionError("give either networks or a preset, not both; networks include a preset")
-    networks = networks or Networks(preset or "secure")
-    region, _ = choose_region(where_of(hide, where), networks, still=still)
-    return assemble(networks.preset, region, DISFlow() if still else networks.flow, filler=filler, seed=seed)
 
 
 def _obfuscated(method: Obfuscator, frames: Iterable[Any], rate: Fraction, order: slice) -> Iterator[UInt8Array]:

@@ -12,9 +12,9 @@ from functools import partial
 from pathlib import Path
 
 from .._core.atomic_files import sweep
-from .._core.errors import InputError, MotionveilError, NoFramesError, OptionError, OutputError
-from ..outputs.ledger import Ledger, mark
-from .jobs import BatchSettings, Division, Job, Outcome, TemporaryError, divide, remove_sections
+from .._core.errors import MotionveilError, OptionError
+from ..outputs.ledger import Ledger
+from .jobs import BatchSettings, Job, Outcome, TemporaryError
 from .obfuscation import Result
 from .runner import BatchProgress, OnProgress, Progress
 from .worker_process import WorkerDiedError
@@ -35,9 +35,6 @@ class BatchCallbacks:
 
     def on_complete(self, job: Job, result: Result, batch: BatchProgress) -> None:
         """A file is complete."""
-
-    def on_section(self, job: Job, batch: BatchProgress) -> None:
-        """A section of a long file is complete. It is kept for `resume` until the whole file is done."""
 
     def on_failure(self, job: Job, error: str, batch: BatchProgress, *, again: bool) -> None:
         """An attempt failed. again: whether it will be retried."""
@@ -94,10 +91,8 @@ def run_batch(
     if (jobs is not None and jobs < 1) or retries < 0:
         raise OptionError(f"jobs must be at least 1, and retries at least 0, not {jobs} and {retries}")
     settings = replace(settings or BatchSettings())  # networks are freed with the copy
-    with (
-        Ledger(None if folder is None else Path(folder)) as ledger,
-        closing(Batch(pairs, settings, ledger, resume, retries, callbacks, on_result)) as batch,
-    ):
+    with Ledger(None if folder is None else Path(folder)) as ledger:
+        batch = Batch(pairs, settings, ledger, resume, retries, callbacks, on_result)
         if cluster is not None:
             _run_in_parallel(batch, RayTasks(settings, cluster, jobs))
         elif jobs in (None, 1):
@@ -126,9 +121,7 @@ def process_file(
                 return None
     # A manifest without its output is a leftover, see `Batch.next_job`.
     overwrite = settings.encoding.overwrite or (resume and not target.exists())
-    result = replace(settings).run(Job(source, target, overwrite), on_progress)  # networks are freed with the copy
-    remove_sections(target)
-    return result
+    return replace(settings).run(Job(source, target, overwrite), on_progress)  # networks are freed with the copy
 
 
 def _run_in_parallel(batch: "Batch", workers: Processes | RayTasks) -> None:
@@ -145,7 +138,7 @@ def _run_in_parallel(batch: "Batch", workers: Processes | RayTasks) -> None:
         nonlocal num_running
         num_running -= 1
         outcome = TemporaryError(f"{job.source}: {WorkerDiedError()}") if future.exception() else future.result()
-        if isinstance(outcome, Result) and job.section is None:
+        if isinstance(outcome, Result):
             for text in outcome.notices:
                 warnings.warn(text, stacklevel=2)
         batch.record_outcome(job, outcome)
@@ -177,7 +170,6 @@ class Batch:
         self._callbacks, self._on_result = callbacks or BatchCallbacks(), on_result
         self._digest = settings.digest()
         self._waiting = deque(Job(source, target, settings.encoding.overwrite) for source, target in pairs)
-        self._divisions: dict[Path, Division] = {}  # keyed by the target of a long file or of its sections
         self._attempts = Counter[Path]()
         self._completed, self._skipped, self._failed = list[Path](), list[Path](), dict[Path, str]()
         self._num_files = len(self._waiting)
@@ -194,42 +186,21 @@ class Batch:
         """The next job to run; None if there is none at the moment."""
         while self._waiting:
             job = self._waiting.popleft()
-            if job.section is None:
-                if self._resume or self._attempts[job.target]:
-                    # A killed worker may have finished the file.
-                    if self._ledger.is_complete(job.source, job.target, self._digest):
-                        self._done_before += self._advance(job, 1.0)
-                        remove_sections(job.target)
-                        self._skipped.append(job.target)
-                        self._callbacks.on_skip(job, self._progress)
-                        continue
-                    # A manifest without its output is a leftover: the output was deleted, or the process was killed.
-                    job = replace(job, overwrite=job.overwrite or not job.target.exists())
-                if not job.parts and self._divide(job):
+            if self._resume or self._attempts[job.target]:
+                # A killed worker may have finished the file.
+                if self._ledger.is_complete(job.source, job.target, self._digest):
+                    self._done_before += self._advance(job, 1.0)
+                    self._skipped.append(job.target)
+                    self._callbacks.on_skip(job, self._progress)
                     continue
-                self._ledger.begin(job.source, job.target, self._digest)
+                # A manifest without its output is a leftover: the output was deleted, or the process was killed.
+                job = replace(job, overwrite=job.overwrite or not job.target.exists())
+            self._ledger.begin(job.source, job.target, self._digest)
             self._attempts[job.target] += 1
             self._began = self._began or time.monotonic()
             self._callbacks.on_start(job, self._progress)
             return job
         return None
-
-    def _divide(self, job: Job) -> bool:
-        """Split a long file into section jobs. Returns whether it was split."""
-        try:
-            division = divide(job, self._settings, resume=self._resume)
-        except OutputError as error:
-            self.record_outcome(job, error)
-            return True
-        if division is None:
-            return False
-        self._divisions |= dict.fromkeys((job.target, *(each.target for each in division.parts)), division)
-        size = self._sizes.pop(job.target) / len(division.parts)
-        self._sizes |= {job.target: 0.0} | {each.target: size for each in division.parts}
-        for each in division.parts.keys() - set(division.to_do):
-            self._done_before += self._advance(each, 1.0)
-        self._waiting.extendleft(reversed(division.to_do or [division.joining()]))
-        return True
 
     def record_progress(self, job: Job, progress: Progress) -> None:
         """A job has written more frames."""
@@ -255,14 +226,8 @@ class Batch:
 
     def record_outcome(self, job: Job, outcome: Outcome) -> None:
         """Record the outcome of an attempt, and schedule a retry if it may help."""
-        if job.section is not None:
-            self._record_section(job, outcome)
-            return
         can_retry = self._can_retry(job, outcome)
         if isinstance(outcome, Result):
-            if job.target in self._divisions:
-                self._divisions[job.target].close()
-            remove_sections(job.target)
             try:
                 if self._on_result is not None:
                     self._on_result(outcome)
@@ -284,39 +249,6 @@ class Batch:
 
     def _can_retry(self, job: Job, outcome: Outcome) -> bool:
         return isinstance(outcome, TemporaryError) and self._attempts[job.target] <= self._retries
-
-    def _record_section(self, job: Job, outcome: Outcome) -> None:
-        """Record the outcome of a section, and join the sections after the last one."""
-        division = self._divisions[job.target]
-        if mark(job.source) != division.source_mark:
-            outcome = InputError(f"{job.source} was changed while it was read: run the command again")
-        is_needed = job in division.to_do  # false if another section has already failed the file
-        if isinstance(outcome, NoFramesError) and len(division.parts) > 1:  # the video pauses, or is truncated
-            del division.parts[job]
-        elif isinstance(outcome, MotionveilError):
-            error = str(outcome).replace(str(job.target), str(division.job.target))
-            again = is_needed and self._can_retry(job, outcome)
-            self._callbacks.on_failure(job, error, self._progress, again=again)
-            if again:
-                self._waiting.appendleft(job)
-            elif is_needed:
-                division.to_do.clear()
-                self._waiting = deque(each for each in self._waiting if each not in division.parts)
-                for each in division.parts:
-                    self._advance(each, 1.0)
-                self.record_outcome(division.job, MotionveilError(error))
-            return
-        self._advance(job, 1.0)
-        self._callbacks.on_section(job, self._progress)
-        if is_needed:
-            division.to_do.remove(job)
-            if not division.to_do:
-                self._waiting.appendleft(division.joining())
-
-    def close(self) -> None:
-        """Keep the sections of unfinished files for other runs."""
-        for division in self._divisions.values():
-            division.close()
 
     def result(self) -> BatchResult:
         """The outputs so far."""

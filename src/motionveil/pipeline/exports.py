@@ -19,13 +19,15 @@ from .. import drawing, ops
 from .._core.atomic_files import move_into_place, read_small_text, temporary_path
 from .._core.errors import InputError, OptionError, OutputError
 from .._core.types import Clip, DeviceFrames, Float32Array, UInt8Array
-from ..networks.features import FeatureExtractor
-from ..detection.templates import Template, TemplateLibrary, background, matched, saliency_maps
 from ..flow import DISFlow, FlowEstimator, with_motion
-from ..obfuscation.factory import DEFAULT_HIDE, Choice, Networks, build_obfuscator, choose_templates
+from ..networks.features import FeatureExtractor
+from ..obfuscation.methods import DEFAULT_HIDE, build_obfuscator
+from ..obfuscation.networks import Networks
 from ..obfuscation.obfuscators import Selective
 from ..obfuscation.presets import PRESETS
 from ..outputs.run_manifest import plain, seed_text, source_digest
+from ..selective.template_transfer import Choice, choose_templates
+from ..selective.templates import Template, TemplateLibrary, background, matched, saliency_maps
 from ..video import VideoWriter, images_in, images_matching, is_pattern, source_name
 from .runner import OnProgress, Run, Window
 
@@ -143,7 +145,7 @@ def write_export(
             templates = choice.templates if "saliency" in export.what else ()
             if {"noise", "mask"} & set(export.what):
                 method = build_obfuscator(
-                    hide=[template.name for template in choice.templates], preset=networks.preset,
+                    hide=[template.name for template in choice.templates], networks=networks,
                     library=TemplateLibrary(choice.templates), extractor=extractor, flow=flow, seed=seed,
                     frames=run.first_frames,
                 )  # fmt: skip

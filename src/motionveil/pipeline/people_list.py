@@ -1,10 +1,10 @@
-"""Lists the people in a video, so that they can be hidden or kept by number."""
+"""Lists the people in a video with their pictures, so that they can be hidden or kept by number."""
 
 from __future__ import annotations
 
 import json
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -13,11 +13,13 @@ import numpy as np
 
 from .. import drawing, ops
 from .._core.atomic_files import Transaction
-from .._core.types import STRANGER, DeviceImage, Float32Array, Person, UInt8Array
-from ..flow import FlowEstimator, with_motion
-from ..people import People, box_of
+from .._core.types import UInt8Array
+from ..obfuscation.methods import Wanted
+from ..rendering.selection import Where
+from ..scene.storage import Scene
 from ..video import check_target
-from .runner import OnProgress, Run, Window
+from .analysis import analyse, check_scene
+from .runner import Window
 
 _HEIGHT, _PER_ROW = 200, 8  # height in pixels of the pictures in a sheet, and their number per row
 _MIN_ASPECT = 0.75  # minimum width of a picture relative to its height, to leave room for its caption
@@ -34,11 +36,8 @@ class Appearance:
         time: Time of the picture.
         box: (left, top, width, height) of the person in the frame of the picture, in pixels.
         picture: Their clearest view, (h, w, 3) uint8 RGB.
-        lost: Time from which somebody else may have come in with their number. If they should stay visible, they are
-            hidden from then on, see `KeptPeople`. None if that never happens.
-        met: The times at which they may first have been exchanged with others, by number. If the other person is
-            hidden, so are they, until they are recognised.
-        lookalikes: Numbers of earlier people who may be the same person.
+        met: See `Track.rivals`. If one of these people is hidden, so are they, from that time on.
+        lookalikes: See `Track.lookalikes`.
     """
 
     number: int
@@ -47,7 +46,6 @@ class Appearance:
     time: float
     box: tuple[int, int, int, int]
     picture: UInt8Array = field(repr=False)
-    lost: float | None = None
     met: Mapping[int, float] = field(default_factory=dict)
     lookalikes: Sequence[int] = ()
 
@@ -57,42 +55,48 @@ class Appearance:
 
 
 def list_people(
-    source: str | Path | int,
-    *,
-    window: Window | None = None,
-    people: People | None = None,
-    on_progress: OnProgress | None = None,
+    source: str | Path | int, *, scene: str | Path | Scene | None = None, window: Window | None = None, **options: Any
 ) -> list[Appearance]:
-    """List the people in a video, with the numbers that `obfuscate_video` gives them in the same window.
+    """List the people in a video, with the numbers that `obfuscate_video` gives them with the same scene or settings.
 
     Args:
-        source: Anything that `open_source` reads.
+        source: A video, an image, or a folder or sequence of images.
+        scene: The result of `analyse` for it, or its file. Default: it is analysed.
         window: Which part of the source to read.
-        people: Finds people. Default: the embedded networks.
-        on_progress: Called after each clip.
+        options: Those of `analyse`.
 
     Raises:
-        MotionveilError: If the source cannot be read.
+        MotionveilError: If the source or the scene cannot be read.
 
     Example:
         ```
         times = {person.number: (person.start, person.end) for person in list_people("film.mp4")}
         ```
     """
-    found: dict[int, tuple[float, Appearance]] = {}
-    rivals = defaultdict[int, dict[int, float]](dict)
-    with Run(source, window or Window(), planar=True, on_progress=on_progress) as run, run.stages:
-        finder = (people or People(still=run.info.is_image)).without_sections()
-        for clip in run.stages(finder.stream(with_motion(run.stages(run.reader), Cuts()))):
-            for frame, time, present in zip(clip.frames, clip.pts, clip.people or (), strict=True):
-                for person in present:
-                    rivals[person.number] = dict.fromkeys(dict(person.rivals), float(time)) | rivals[person.number]
-                    _add(found, person, frame, float(time))
-            run.advance(len(clip))
-    return [
-        replace(appearance, lost=rivals[number].pop(STRANGER, None), met=rivals[number])
-        for number, (_, appearance) in sorted(found.items())
-    ]
+    with ExitStack() as stack:
+        if not isinstance(scene, Scene):
+            scene = stack.enter_context(
+                analyse(source, window=window, **options) if scene is None else Scene.open(scene)
+            )
+        check_scene(scene, source, Wanted(Where(), ["head"]))
+        pending, grid = sorted(scene.tracks.values(), key=lambda each: -each.best.time), next(scene.keyframes()).grid
+        found = []
+        for clip in (
+            stack.enter_context(replace(window or Window(), start=None, end=None).open(source, planar=True))
+            if pending
+            else ()
+        ):
+            while pending and pending[-1].best.time <= float(clip.pts[-1]):
+                track = pending.pop()
+                frame = ops.to_host(clip.frames[sum(float(time) < track.best.time for time in clip.pts)])
+                scale = np.tile(np.divide(frame.shape[:2], grid)[::-1], 2)
+                left, top, right, bottom = (np.array(track.best.box) * scale).astype(int).tolist()
+                picture = frame[top : max(bottom, top + 1), left : max(right, left + 1)].copy()
+                box, times = (left, top, right - left, bottom - top), (track.start, track.end, track.best.time)
+                found.append(Appearance(track.number, *times, box, picture, track.rivals, track.lookalikes))
+            if not pending:
+                break
+    return sorted(found, key=lambda each: each.number)
 
 
 def write_people(
@@ -134,31 +138,3 @@ def sheet_of(people: Sequence[Appearance]) -> UInt8Array:
         tiles.append((f"{each.number}: {each.start:.1f}-{each.end:.1f} s", picture))
     rows = [("", tiles[first : first + _PER_ROW]) for first in range(0, len(tiles), _PER_ROW)]
     return drawing.contact_sheet(rows, height=_HEIGHT)
-
-
-class Cuts(FlowEstimator):
-    """A flow estimator that returns zero flow, for tracking of people, which only needs scene cuts."""
-
-    def prepare(self, frame: DeviceImage) -> None:
-        """Return nothing, as frames are not used."""
-
-    def between(self, source: None, target: None) -> Float32Array:
-        """Zero flow, (1, 1, 2)."""
-        return ops.zeros((1, 1, 2))
-
-
-def _add(found: dict[int, tuple[float, Appearance]], person: Person, frame: DeviceImage, time: float) -> None:
-    """Record a person in a frame. The picture that is kept is the largest in which they are clearly themselves."""
-    left, top, right, bottom = (round(float(value)) for value in box_of(person.joints, frame))
-    quality = float((bottom - top) * person.joints[:, 3].mean())
-    best, before = found.get(person.number, (-1.0, None))
-    if before is not None and (quality <= 1.05 * best or person.rivals or not person.is_recognised):
-        found[person.number] = best, replace(before, end=time)
-    elif right - left >= 4 and bottom - top >= 4:
-        picture = np.array(ops.to_host(frame)[top:bottom, left:right])
-        start = time if before is None else before.start
-        box = left, top, right - left, bottom - top
-        found[person.number] = (
-            quality,
-            Appearance(person.number, start, time, time, box, picture, lookalikes=sorted(person.lookalikes)),
-        )

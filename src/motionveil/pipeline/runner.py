@@ -2,25 +2,21 @@
 
 import time
 import warnings
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from fractions import Fraction
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Self
+from typing import Self
 
 import numpy as np
 
 from .. import ops
 from .._core.concurrency import Stages
-from .._core.errors import NoFramesError, SourceWarning
-from .._core.sections import DETECTION_LEAD
-from .._core.types import Clip, UInt8Array, VideoInfo
-from ..obfuscation.obfuscators import Explained
+from .._core.errors import SourceWarning
+from .._core.types import UInt8Array
 from ..video import Source, SourceFile, can_reread, open_source
-
-_LOOK_AHEAD = 2.0  # seconds after a section that are read too, because detections there may affect its last frames
 
 
 @dataclass(frozen=True)
@@ -28,7 +24,7 @@ class Progress:
     """Progress of a run.
 
     Attributes:
-        done: Frames written so far.
+        done: Frames written so far. With two passes, the same share of the frames as of the work.
         total: Expected number of frames, approximately; None if unknown.
         frames_per_second: Average speed since the start.
     """
@@ -89,45 +85,6 @@ class Window:
         return open_source(source, **vars(self), full_depth=full_depth, planar=planar)
 
 
-@dataclass(frozen=True)
-class Section:
-    """A section of a video."""
-
-    start: Fraction  # source time in seconds
-    end: Fraction | None  # exclusive; None for the end of the source
-    length: float  # nominal section length in seconds, see `MotionNoise.section`
-    seed: int = field(repr=False)  # determines the noise of all sections
-
-    def context(self, window: Window) -> Window:
-        """The part of a source to read for this section, with some time before and after it."""
-        start = max(float(self.start) - DETECTION_LEAD, window.start or 0)
-        end = window.end if self.end is None else float(self.end) + _LOOK_AHEAD
-        return replace(window, start=start or None, end=end)
-
-    def __contains__(self, time: Fraction) -> bool:
-        return self.start <= time and (self.end is None or time < self.end)
-
-    def trimmed(self, clips: Iterable[Explained]) -> Iterator[Explained]:
-        """Remove the frames before and after the section. Raises NoFramesError if none are left."""
-        is_empty = True
-        for clip in clips:
-            inside = [index for index, time in enumerate(clip.obfuscated.pts) if time in self]
-            if inside:
-                part = slice(inside[0], inside[-1] + 1)
-                yield Explained(
-                    _slice_clip(clip.original, part), clip.filling[part], _slice_clip(clip.obfuscated, part)
-                )
-                is_empty = False
-        if is_empty:
-            raise NoFramesError(f"there is no frame from {float(self.start):g} s on: choose another part")
-
-
-def _slice_clip(clip: Clip, part: slice) -> Clip:
-    """Select a subset of a clip's frames."""
-    by_frame: dict[str, Any] = {key: value for key, value in vars(clip).items() if key != "start" and value is not None}
-    return Clip(start=clip.start + part.start, **{key: value[part] for key, value in by_frame.items()})
-
-
 class Notices(list[str]):
     """Messages for the user, each of which is also issued as a warning."""
 
@@ -139,13 +96,14 @@ class Notices(list[str]):
 
 
 class Run:
-    """One pass over a source, or over a section of it; a context manager. Raises InputError as `open_source`.
+    """One pass over a source; a context manager. Raises InputError as `open_source`.
 
     Enter `stages` inside writers, so that threads end before files are closed. For `full_depth` and `planar`, see
     `open_source`.
 
     Attributes:
         reader: The opened source.
+        info: Its properties.
         source_file: Its file, for the hash of the data that was read.
         stages: Threads of the run.
         notices: Messages for the user.
@@ -158,20 +116,18 @@ class Run:
         source: str | Path | int,
         window: Window,
         *,
-        section: Section | None = None,
         full_depth: bool = False,
         planar: bool = False,
         on_progress: OnProgress | None = None,
     ) -> None:
-        self.section = section
         self.stages, self.notices, self.done = Stages(), Notices(), 0
         self.first_frames = cache(partial(first_frames, source, window))
-        self._on_progress = on_progress
+        self._on_progress, self._first_share = on_progress, 0.0
         with ExitStack() as stack:
             stack.enter_context(ops.single_threaded())
             self.source_file = stack.enter_context(SourceFile(source))
-            part = window if section is None else section.context(window)
-            self.reader = part.open(source, full_depth=full_depth, planar=planar)
+            self.reader = window.open(source, full_depth=full_depth, planar=planar)
+            self.info = self.reader.info
             # A source cannot be closed while a thread is blocked in it.
             stack.callback(lambda: None if self.stages.stuck else self.reader.close())
             self.source_file.check()
@@ -187,14 +143,6 @@ class Run:
         self._stack.close()
 
     @property
-    def info(self) -> VideoInfo:
-        """The properties of the source, or of the section."""
-        info = self.reader.info
-        if self.section is None:
-            return info
-        return replace(info, start=self.section.start, duration=self.section.end or info.duration)
-
-    @property
     def seconds(self) -> float:
         """Seconds since the source was opened."""
         return time.monotonic() - self._begin
@@ -206,7 +154,16 @@ class Run:
             info, total = self.info, self.info.num_frames
             if total is None and info.duration is not None and not info.is_live:
                 total = round((info.duration - info.start) * info.frame_rate)
-            self._on_progress(Progress(self.done, total, self.done / max(self.seconds, 1e-6)))
+            self._report(self._first_share * (total or self.done) + (1 - self._first_share) * self.done, total)
+
+    def share_progress(self, share: float) -> OnProgress:
+        """Give a share of the progress, from 0 to 1, to an earlier pass. Returns what that pass reports to."""
+        self._first_share = share
+        return lambda progress: self._report(share * progress.done, progress.total)
+
+    def _report(self, done: float, total: int | None) -> None:
+        if self._on_progress is not None:
+            self._on_progress(Progress(round(done), total, done / max(self.seconds, 1e-6)))
 
 
 def first_frames(

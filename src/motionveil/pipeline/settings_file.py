@@ -16,12 +16,13 @@ import numpy as np
 
 from .._core.atomic_files import read_small_text
 from .._core.errors import OptionError
-from ..detection.templates import ATTRIBUTES, Template, TemplateLibrary, default_library
 from ..fillers import FILLERS
 from ..noise import PALETTES
-from ..obfuscation.factory import check_values
 from ..obfuscation.presets import PRESETS, Preset, get_preset
-from ..regions import MovingShape, Pick, Polygon, Rectangle, ShapeStep, Stroke, Where
+from ..obfuscation.tables import check_values
+from ..rendering.areas import MovingShape, Polygon, Rectangle, ShapeStep, Stroke
+from ..rendering.selection import Pick, Where
+from ..selective.templates import ATTRIBUTES, Template, TemplateLibrary, default_library
 from ..video import Encoding
 
 PROJECT_FORMAT = "motionveil-project-1"
@@ -42,6 +43,8 @@ class ClickedTemplate:
     x: float = 0.0  # the point, in pixels of the frame and seconds
     y: float = 0.0
     time: float = 0.0
+    begin: float = 0.0  # and `full`: see `Template.span`
+    full: float = 1.0
 
     def __post_init__(self) -> None:
         if self.name in (*ATTRIBUTES, "other_person"):
@@ -52,7 +55,7 @@ class ClickedTemplate:
     def of(cls, template: Template, x: float, y: float, time: float) -> ClickedTemplate:
         """Store a template that was created at this point."""
         vector = base64.b64encode(template.vector.astype("<f4").tobytes()).decode()
-        return cls(template.name, vector, template.fingerprint, template.origin, x, y, time)
+        return cls(template.name, vector, template.fingerprint, template.origin, x, y, time, *template.span)
 
     def template(self) -> Template:
         """The template. Raises OptionError if its descriptor is damaged, and TemplateError if it is invalid."""
@@ -61,7 +64,7 @@ class ClickedTemplate:
             vector = np.frombuffer(data, "<f4").astype(np.float32)
         except (binascii.Error, ValueError) as error:
             raise OptionError(f"the template {self.name[:60]!r} is damaged; create it again") from error
-        return Template(self.name, vector, self.fingerprint, self.origin)
+        return Template(self.name, vector, self.fingerprint, self.origin, (self.begin, self.full))
 
 
 @dataclass(frozen=True)
@@ -72,7 +75,7 @@ class Settings:
     templates: tuple[ClickedTemplate, ...] = ()  # project templates, usable in `hide`
     areas: tuple[Area, ...] = ()  # extra shapes to hide, in pixels of the frame, with times in seconds
     who: Literal["everyone", "only", "except"] = "everyone"  # whether to hide all, only `people`, or all but these
-    people: tuple[int, ...] = ()  # their numbers, see `Person`
+    people: tuple[int, ...] = ()  # their numbers, see `Track`
     leave_out: tuple[Pick, ...] = ()  # false detections, see `Where.leave_out`
     whole_frame: bool = False  # hide everything
     preset: str = "secure"  # a key of `PRESETS`

@@ -15,9 +15,9 @@ import numpy as np
 from .. import ops
 from .._core.errors import InputError, OptionError
 from .._core.types import Float32Array, UInt8Array
-from ..detection.shape_tracking import ShapeTracker
+from ..analysis.shape_tracking import ShapeTracker
 from ..ops import Mask
-from ..regions import MovingShape, Polygon, Rectangle, ShapeStep, Stroke
+from ..rendering.areas import MovingShape, Polygon, Rectangle, ShapeStep, Stroke
 from ..video import open_source
 
 Timed = tuple[float, UInt8Array]  # time in seconds, and frame

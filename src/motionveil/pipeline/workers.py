@@ -13,7 +13,7 @@ from typing import Any
 
 from .._core.concurrency import THREADS, cores, restored_signal_handlers, share_of_cores
 from .._core.errors import DependencyError, OptionError
-from ..detection.templates import default_library
+from ..selective.templates import default_library
 from .jobs import BatchSettings, Job, Outcome
 from .runner import OnProgress
 from .worker_process import WorkerProcess

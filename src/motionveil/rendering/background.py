@@ -21,17 +21,21 @@ class CleanPlate:
     def __init__(self) -> None:
         self._plate: UInt8Array | None = None  # (h, w, 4): colours, and 255 where they are known
 
-    def __call__(self, image: UInt8Array, hidden: Mask, camera: Float32Array | None, *, cut: bool) -> UInt8Array:
+    def __call__(
+        self, image: UInt8Array, hidden: Mask, camera: Float32Array | None, *, cut: bool, forget: Mask
+    ) -> UInt8Array:
         """Replace the hidden pixels (h, w) of an image (h, w, 3) by the background.
 
         camera: the flow of the background to the previous frame, on any grid; None for a static camera. cut: whether
-        a shot begins.
+        a shot begins. forget: hidden pixels that are filled from their surroundings, whatever was seen there.
         """
         plate = np.zeros((*hidden.shape, 4), np.uint8) if cut or self._plate is None else self._plate
         if camera is not None:
             points = source_points(camera, hidden.shape)
             plate = sampled(plate, points)
             plate[((points < 0) | (points > np.array(hidden.shape[::-1]) - 1)).any(2) | (plate[..., 3] < 255)] = 0
+        if forget.any():
+            plate[cv2.dilate(forget.view(np.uint8), np.ones((_RIM, _RIM), np.uint8)) > 0] = 0
         filled = fill(image, hidden, plate) if hidden.any() else image
         self._plate = np.asarray(cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), (~hidden).view(np.uint8), plate))
         return filled

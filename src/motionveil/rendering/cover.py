@@ -33,17 +33,18 @@ class Subject:
         lefts, tops, rights, bottoms = zip(*(view.box for view in self.views), strict=True)
         return min(lefts), min(tops), max(rights), max(bottoms)
 
-    def silhouette(self, grid: tuple[int, int]) -> Silhouette | None:
-        """Its shape between its views; None if nothing is to be drawn."""
+    def silhouette(self, grid: tuple[int, int], parts: Collection[int]) -> Silhouette | None:
+        """The shape of these parts, between its views; None if nothing is to be drawn."""
         box = grown(self.box, 2, grid)
         if box is None or sum(self.weights) < 0.5:
             return None
-        cells = [np.where(each == FRINGE, 0, each) for each in (view.within(box) for view in self.views)]
+        table = np.array([value * (value in parts) for value in range(FRINGE + 1)], np.uint8)
+        cells = [table[view.within(box)] for view in self.views]
         shares = np.tensordot(np.array(self.weights, np.float32) / np.float32(sum(self.weights)), np.sign(cells), 1)
         keypoints = [view.keypoints for view in self.views if view.keypoints is not None]
         joints = None if self.views[0].keypoints is None else np.average(keypoints, 0, self.weights[: len(keypoints)])
-        parts = np.where(cells[0], cells[0], cells[-1])
-        return Silhouette(self.views[0].number, box, grid, shares, parts, joints) if shares.max() > 0.5 else None
+        values = np.where(cells[0], cells[0], cells[-1])
+        return Silhouette(self.views[0].number, box, grid, shares, values, joints) if shares.max() > 0.5 else None
 
 
 @dataclass(frozen=True, eq=False)

@@ -55,7 +55,9 @@ def _body(person: Silhouette, shape: Float32Array, outfit: Outfit, size: float) 
     return Layer(colours * shading(inflated(opacity))[..., None], opacity)
 
 
-def _head(cells: np.ndarray[tuple[int, ...], np.dtype[np.bool_]], hair: np.ndarray[tuple[int, ...], np.dtype[np.bool_]]) -> Layer:
+def _head(
+    cells: np.ndarray[tuple[int, ...], np.dtype[np.bool_]], hair: np.ndarray[tuple[int, ...], np.dtype[np.bool_]]
+) -> Layer:
     """One clean head in place of these cells, which hides profile and hairstyle. Its hair is on the same side."""
     rows, columns = np.nonzero(cells)
     radius = float(np.sqrt(len(rows) / np.pi / _HEAD_SHAPE)) * 0.95

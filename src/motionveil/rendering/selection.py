@@ -15,13 +15,14 @@ from .. import ops
 from .._core.concurrency import fork
 from .._core.errors import InputError, OptionError
 from .._core.types import BODY_PARTS, Clip, DeviceFloats, Part, Region, Silhouette, UInt8Array
-from ..scene.scene import FRINGE, OBJECT, PERSON, SIGNS, Keyframe, Mask, Track, slices
+from ..scene.scene import FRINGE, OBJECT, PERSON, SIGNS, Detection, Keyframe, Mask, Track, slices
+from ..scene.storage import Scene
 from .areas import Shape, record_of, shape_of
 from .cover import SceneFrame, Subject, at_full_size, cells_of, scene_frames
 from .mask_video import MaskVideo
 
-Keyframes = Callable[[Iterable[Clip]], Iterator[Keyframe]]
-"""Yields the keyframes of the video that clips come from, beginning at or before the first of them."""
+LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
+"""Yields the keyframes of clips, and keeps the people in them up to date; see `Analyser.live`."""
 
 _ALL = range(1, FRINGE + 1)
 _PARTS = np.array([0, Part.HAIR, *[Part.FACE] * 4, Part.HAND, Part.ARM, Part.TORSO, Part.LEG, Part.FACE], np.uint8)
@@ -106,7 +107,9 @@ class Where:
             if pick.time < 0:
                 raise OptionError(f"the time of a person must be at least 0 seconds, not {pick.time:g}")
             if pick.end is not None and pick.end <= pick.time:
-                raise OptionError(f"the end ({pick.end:g} s) must come after the time of the selection ({pick.time:g} s)")
+                raise OptionError(
+                    f"the end ({pick.end:g} s) must come after the time of the selection ({pick.time:g} s)"
+                )
 
     @property
     def needs_templates(self) -> bool:
@@ -148,8 +151,8 @@ class Selection:
 
     Attributes:
         where: What to hide.
-        sources: Where people and things are, see `Keyframes`.
-        tracks: The people of these sources, by number.
+        scene: Says where people and things are.
+        live: Finds those that no scene holds.
         labels: What to hide of them: names of `BODY_PARTS`, and labels of things.
         margin: Around them, as a fraction of the frame's short side.
         saliency: A further region, for the published method.
@@ -158,8 +161,8 @@ class Selection:
     """
 
     where: Where
-    sources: Sequence[Keyframes] = ()
-    tracks: Mapping[int, Track] | None = None
+    scene: Scene | None = None
+    live: LiveAnalysis | None = None
     labels: Collection[str] = ()
     margin: float = 0.0
     saliency: Region | None = None
@@ -182,11 +185,15 @@ class Selection:
             [*where.only_in],
             [*where.except_areas, *map(masked, where.except_masks)],
         ]
-        own, *copies = fork(clips, 1 + len(self.sources) + sum(map(len, groups)))
-        frames = [scene_frames(source(copies.pop())) for source in self.sources]
+        own, *copies = fork(clips, 1 + (self.live is not None) + sum(map(len, groups)))
+        recent = dict[int, Track]()
+        frames = [] if self.live is None else [scene_frames(self.live(copies.pop(), recent))]
         streams = [[region.stream(copies.pop()) for region in group] for group in groups]
-        choice = _Choice(where, self.tracks or {}, self.sources)
-        for clip in own:
+        choice = _Choice(where, self.scene.tracks if self.scene is not None and self.scene.tracks else recent)
+        for index, clip in enumerate(own):
+            if index == 0 and self.scene is not None:
+                frames.append(scene_frames(self.scene.keyframes(float(clip.pts[0]))))
+                choice.pick_before(float(clip.pts[0]), self.scene, (clip.frames.shape[1], clip.frames.shape[2]))
             hidden, inside, spared = ([next(stream) for stream in group] for group in streams)
             if frames:
                 found = [_merged([_frame_at(each, float(time)) for each in frames]) for time in clip.pts]
@@ -220,15 +227,17 @@ class Selection:
         people = [each for each in hidden if each.views[0].label == PERSON]
         parts = [value for value, name in enumerate(BODY_PARTS, 1) if name in self.labels]
         covered = cells_of(_views(people), grid, _ALL if len(parts) == len(BODY_PARTS) else parts, margin)
-        kept = cells_of(_views(shown), grid, _ALL[:-1]) & ~cells_of(_views(people), grid, _ALL) if shown else covered ^ covered
+        # A hidden person's margin gives way to whoever is kept, but none of their cells does.
+        kept = cells_of(_views(shown), grid, _ALL[:-1]) & ~cells_of(_views(people if shown else ()), grid, _ALL)
         what = np.zeros(grid, np.uint8)
-        silhouettes = [found for each in people if parts and (found := each.silhouette(grid)) is not None]
-        table = np.where(np.isin(np.arange(len(_PARTS)), parts), _PARTS, 0).astype(np.uint8)
+        silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
         for each in silhouettes:
-            np.copyto(what[slices(each.box)], table[each.parts], where=each.shares > 0.5)
+            np.copyto(what[slices(each.box)], _PARTS[each.parts], where=each.shares > 0.5)
         for thing in (each for each in hidden if each.views[0].label in self.labels):
             label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, margin / 2)
-            what[cells & (what == 0)] = Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
+            what[cells & (what == 0)] = (
+                Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
+            )
             covered, kept = covered | cells, kept & ~cells
         return covered, kept, what, tuple(each for each in silhouettes if each.number)
 
@@ -242,7 +251,9 @@ class Selection:
         if self.on_ground:
             is_plain = clip.what is None or where.inverse
             others = opacity if is_plain else ops.greatest([nothing, *hidden])
-            what = tuple(_figure(each, None if is_plain else (clip.what or ())[index]) for index, each in enumerate(others))
+            what = tuple(
+                _figure(each, None if is_plain else (clip.what or ())[index]) for index, each in enumerate(others)
+            )
             clip, opacity = replace(clip, what=what), nothing + 1
         if inside:
             opacity = 1 - ops.greatest([1 - opacity, 1 - ops.greatest(inside)])
@@ -251,7 +262,7 @@ class Selection:
         return replace(clip, opacity=opacity if where.strength == 1 else opacity * np.float32(where.strength))
 
 
-def _views(subjects: Iterable[Subject]) -> Iterator[Any]:
+def _views(subjects: Iterable[Subject]) -> Iterator[Detection]:
     return (view for subject in subjects for view in subject.views)
 
 
@@ -275,14 +286,19 @@ def _merged(frames: Sequence[SceneFrame]) -> SceneFrame:
 class _Choice:
     """Decides who stays visible in the frames of one video."""
 
-    def __init__(self, where: Where, tracks: Mapping[int, Track], sources: Sequence[Keyframes]) -> None:
+    def __init__(self, where: Where, tracks: Mapping[int, Track]) -> None:
         self._where, self._tracks = where, tracks
         self._picked: dict[Pick, Subject] = {}
 
     def split(self, frame: SceneFrame, size: tuple[int, int]) -> tuple[list[Subject], list[Subject]]:
         """The subjects of a frame of (height, width) that are hidden, and the people who are kept."""
-        kept = {*self._where.keep_people, *(each.views[0].number for each in self._active(self._where.keep, frame, size))}
-        false = {(each.views[0].label, each.views[0].track) for each in self._active(self._where.leave_out, frame, size)}
+        kept = {
+            *self._where.keep_people,
+            *(each.views[0].number for each in self._active(self._where.keep, frame, size)),
+        }
+        false = {
+            (each.views[0].label, each.views[0].track) for each in self._active(self._where.leave_out, frame, size)
+        }
         hidden, shown = list[Subject](), list[Subject]()
         for subject in frame.subjects:
             is_recognised = all(view.is_recognised for view in subject.views)
@@ -290,6 +306,13 @@ class _Choice:
                 is_shown = is_recognised and self._may_be_visible(subject.views[0].number, kept, frame.time)
                 (shown if is_shown else hidden).append(subject)
         return hidden, shown
+
+    def pick_before(self, time: float, scene: Scene, size: tuple[int, int]) -> None:
+        """Look up the picks before the first frame that is rendered in a scene, if it has their frames."""
+        for pick in (pick for pick in (*self._where.keep, *self._where.leave_out) if pick.time < time):
+            frames = (each for each in scene_frames(scene.keyframes(pick.time)) if each.time >= pick.time - _TOLERANCE)
+            if (frame := next(frames, None)) is not None:
+                self._picked[pick] = subject_at(pick, frame, size)
 
     def check(self) -> None:
         """Raise OptionError if the video ended before the time of a pick."""

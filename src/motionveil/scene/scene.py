@@ -79,6 +79,10 @@ class Detection:
             cells[slices(shared, box)] = self.cells[slices(shared, self.box)]
         return cells
 
+    def as_fringe(self) -> Detection:
+        """A copy that is covered, but not drawn."""
+        return replace(self, cells=(self.cells > 0) * np.uint8(FRINGE))
+
     def shifted(self, x: float, y: float) -> Detection:
         """A copy that is moved by whole cells, without keypoints."""
         return replace(self, left=self.left + round(x), top=self.top + round(y), keypoints=None)
@@ -165,6 +169,11 @@ def intersection(box: Box, other: Box) -> Box | None:
     return shared if shared[0] < shared[2] and shared[1] < shared[3] else None
 
 
+def area(box: Box) -> int:
+    """The number of cells in a box."""
+    return (box[2] - box[0]) * (box[3] - box[1])
+
+
 def slices(box: Box, origin: Box = (0, 0, 0, 0)) -> tuple[slice, slice]:
     """The index of a box in an array that begins at the top left corner of `origin`."""
     return np.s_[box[1] - origin[1] : box[3] - origin[1], box[0] - origin[0] : box[2] - origin[0]]
@@ -198,3 +207,12 @@ def union(detections: Iterable[Detection], grid: tuple[int, int]) -> Mask:
         if (box := intersection(each.box, whole(grid))) is not None:
             mask[slices(box)] |= each.cells[slices(box, each.box)] > 0
     return mask
+
+
+def united(first: Detection, other: Detection) -> Detection:
+    """A detection with the cells of another added, and the higher score."""
+    lefts, tops, rights, bottoms = zip(first.box, other.box, strict=True)
+    box = min(lefts), min(tops), max(rights), max(bottoms)
+    own, new = first.within(box), other.within(box)
+    cells = np.where((own == 0) | ((own == FRINGE) & (new > 0)), new, own)
+    return replace(first, left=box[0], top=box[1], cells=cells, score=max(first.score, other.score))

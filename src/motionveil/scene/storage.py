@@ -47,14 +47,14 @@ class Description:
         film: The sha256 of the video; None if it has none, as a camera.
         width: Of the frames that were analysed, in pixels.
         height: The same.
-        labels: What was looked for, see `Detection.label`.
+        labels: What was looked for, see `Detection.label`, each with the digest of its template, if any.
         settings: All else that determines the result, as JSON-serialisable data.
     """
 
     film: str | None
     width: int
     height: int
-    labels: Sequence[str]
+    labels: Mapping[str, str]
     settings: Mapping[str, Any] = field(default_factory=dict)
 
 
@@ -134,7 +134,7 @@ class Scene:
 
     @classmethod
     def _read(cls, database: sqlite3.Connection, name: str) -> Self:
-        scene = cls(database, name, Description(None, 0, 0, ()))
+        scene = cls(database, name, Description(None, 0, 0, {}))
         database.execute("PRAGMA trusted_schema = OFF")
         (application,), (version,) = (scene._row(f"PRAGMA {mark}") for mark in ("application_id", "user_version"))
         if application == _APPLICATION and version != VERSION:
@@ -262,6 +262,6 @@ def _decoded(index: int, data: bytes) -> Keyframe:
         if cells.ndim != 2 or cells.dtype != np.uint8 or cells.max() > FRINGE:
             raise ValueError
         names = (name for name in ("colours", "keypoints") if f"{name} {number}" in arrays)
-        floats = {name: arrays[f"{name} {number}"].astype(np.float32) for name in names}
+        floats: dict[str, Any] = {name: arrays[f"{name} {number}"].astype(np.float32) for name in names}
         detections.append(Detection(cells=cells, **floats, **record))
     return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading))

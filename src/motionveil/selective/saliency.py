@@ -128,7 +128,8 @@ class TemplateSaliency:
             return saliency
         fine = combine(clamped_cosines(detailed(image[None]), templates)[0], self.coverage.combine)
         reach = 0.5 * fine.shape[0] / saliency.shape[0]
-        coarse = ops.resize_map(ops.dilate(fine, reach) if reach > 0.75 else fine, (len(saliency), saliency.shape[1]))
+        peaks: DeviceFloats = ops.dilate(fine, reach) if reach > 0.75 else fine
+        coarse = ops.resize_map(peaks, (len(saliency), saliency.shape[1]))
         return ops.greatest([saliency, coarse])
 
 

@@ -27,7 +27,6 @@ from starlette.routing import Route
 from .._core.atomic_files import remove
 from .._core.errors import MotionveilError, OutputError
 from .._core.printable import printable
-from ..detection.templates import ATTRIBUTES, GROUPS, SIGNS, default_library
 from ..noise import PALETTES
 from ..obfuscation.presets import PRESETS
 from ..obfuscation.settings_warnings import weaknesses
@@ -35,7 +34,9 @@ from ..pipeline.runner import Progress
 from ..pipeline.settings_file import Settings, area_from, area_record
 from ..pipeline.shape_following import follow_on, follow_shape
 from ..pipeline.worker_process import WorkerProcess
-from ..regions import MovingShape
+from ..rendering.areas import MovingShape
+from ..scene.scene import SIGNS
+from ..selective.templates import ATTRIBUTES, GROUPS, default_library
 from .cast import read_cast
 from .preview import Previewer
 from .queue import AUDIT, Queue, Task, play_section

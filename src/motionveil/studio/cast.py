@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from fractions import Fraction
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -14,101 +13,93 @@ import numpy as np
 
 from .. import drawing
 from .._core.atomic_files import read_small_text, write_file
+from .._core.errors import OptionError
 from .._core.types import UInt8Array
-from ..detection.people import overlap
-from ..people import KnownPeople, box_of
-from ..people.body import head_of, torso_of
+from ..networks.boxes import box_iou
+from ..pipeline.analysis import analyse
 from ..pipeline.people_list import Appearance, list_people
 from ..pipeline.runner import OnProgress
-from ..regions import Where, may_be_visible
+from ..rendering.cover import SceneFrame, scene_frames
+from ..rendering.selection import Where
+from ..scene.storage import Scene
 from .workspace import Film
 
-_KNOWN, _LIST = "known.npz", "people.json"
-_MAX_HEIGHT, _MIN_SIDE = 160, 8  # portrait size limits in pixels
-_SHOULDERS = 0.6  # half the width of a portrait, relative to the torso
-_SEARCH_WINDOW = Fraction(1, 2)  # seconds to search for a person before and after a moment
+SCENE, _LIST = "film.scene", "people.json"
+_MAX_HEIGHT = 160  # of a portrait, in pixels
 
 
 @dataclass(frozen=True, eq=False)
 class Cast:
-    """The people in a video: their tracks, and an `Appearance` (without picture) per person number."""
+    """The people in a video: its scene, and an `Appearance` (without picture) per person number."""
 
-    known: KnownPeople
+    scene: Scene
     people: Mapping[int, Appearance]
-
-    def person_in(self, box: Sequence[float], time: Fraction, where: Where) -> tuple[int | None, bool]:
-        """The number of the person in a box (left, top, width, height) around a time, and whether they stay visible.
-
-        If there are several, a hidden person is preferred.
-        """
-        left, top, width, height = box
-        corners = np.array([left, top, left + width, top + height], np.float32)
-        best, found = (False, 0.0), None
-        for _, people in self.known.between(time - _SEARCH_WINDOW, time + _SEARCH_WINDOW):
-            for person in people:
-                share = float(overlap(corners, box_of(person.joints)[None])[0])
-                is_visible = may_be_visible(person, where.keep_people) or (
-                    bool(where.only_people) and may_be_visible(person, where.only_people, others=True)
-                )
-                if share > 0 and (not is_visible, share) > best:
-                    best, found = (not is_visible, share), person.number
-        return found, found is not None and not best[0]
 
     def at(self, film: Film, time: float) -> list[dict[str, Any]]:
         """Numbers and boxes (left, top, width, height) of the people in a frame, the largest last."""
-        found = []
-        for person in self.known.at(time):
-            box = box_of(person.joints).clip(0, [film.width, film.height] * 2)
-            left, top, right, bottom = (round(float(value)) for value in box)
-            found.append({"number": person.number, "box": [left, top, right - left, bottom - top]})
+        frame, found = frame_at(self.scene, time + 0.5 / film.frame_rate), []
+        scale = np.array([film.width / frame.grid[1], film.height / frame.grid[0]] * 2)
+        for subject in frame.subjects:
+            if subject.views[0].number and sum(subject.weights) >= 0.5:
+                box = (np.array(subject.views[0].box) * scale).clip(0, [film.width, film.height] * 2)
+                left, top, right, bottom = box.round().astype(int).tolist()
+                found.append({"number": subject.views[0].number, "box": [left, top, right - left, bottom - top]})
         return sorted(found, key=lambda each: each["box"][3])
 
+    def translated(self, where: Where, other: Scene) -> Where:
+        """`where` with the numbers that the same people have in another scene of the video. Raises OptionError."""
 
-def known_people(folder: Path, *, still: bool = False) -> KnownPeople:
-    """Load saved tracks from a folder. If there are none, they are computed during processing."""
-    path = folder / _KNOWN
-    return KnownPeople.load(path) if path.is_file() else KnownPeople(still=still)
+        def number_of(number: int) -> int:
+            if number not in self.scene.tracks:
+                raise OptionError(f"there is no person {number} in this video; choose the people again")
+            time, box = self.scene.tracks[number].best
+            views = [each.views[0] for each in frame_at(other, time).subjects if each.views[0].number]
+            ious = box_iou(np.array(box, np.float32), np.array([each.box for each in views], np.float32).reshape(-1, 4))
+            if ious.max(initial=0) < 0.5:
+                raise OptionError(
+                    f"person {number} is not found with these settings; reset the size of the smallest person"
+                )
+            return views[int(ious.argmax())].number
+
+        keep, only = (tuple(map(number_of, each)) for each in (where.keep_people, where.only_people))
+        return replace(where, keep_people=keep, only_people=only)
 
 
-def keep_people(folder: Path, known: KnownPeople) -> None:
-    """Save the tracks from a run to a folder."""
-    if known.is_complete and not (folder / _KNOWN).is_file():
-        known.save(folder / _KNOWN)
+def frame_at(scene: Scene, time: float) -> SceneFrame:
+    """The last frame at or before a time in seconds, or the first of all."""
+    frames = scene_frames(scene.keyframes(time))
+    found = next(frames)
+    for frame in frames:
+        if frame.time > time:
+            break
+        found = frame
+    return found
 
 
-def find_cast(source: Path, folder: Path, film: Film, *, on_progress: OnProgress) -> None:
-    """Find the people in a video, unless a run has done so, and write them to a folder."""
-    known = known_people(folder, still=film.is_image)
-    keep_cast(folder, known, list_people(source, people=known, on_progress=on_progress))
-
-
-def keep_cast(folder: Path, known: KnownPeople, people: Sequence[Appearance]) -> None:
-    """Write people with their pictures to a folder, for `read_cast`."""
+def find_cast(source: Path, folder: Path, *, on_progress: OnProgress) -> None:
+    """Analyse a video, unless that was done, and write its people with their pictures to a folder."""
+    folder.mkdir(parents=True, exist_ok=True)
+    path = folder / SCENE
+    if (folder / _LIST).is_file() and path.is_file():
+        return
+    with Scene.open(path) if path.exists() else analyse(source, path, on_progress=on_progress) as scene:
+        people = list_people(source, scene=scene)
     for person in people:
-        picture = drawing.encode_image(_portrait(person, known), ".jpg")
-        write_file(folder / f"{person.number}.jpg", picture, private=True)
-    known.save(folder / _KNOWN)
+        write_file(folder / f"{person.number}.jpg", drawing.encode_image(_portrait(person), ".jpg"), private=True)
     write_file(folder / _LIST, json.dumps([person.as_record() for person in people]).encode(), private=True)
 
 
 @lru_cache(2)
 def read_cast(folder: Path) -> Cast:
-    """Load the cast from a folder; empty if nothing has been saved yet."""
-    people, path = {}, folder / _LIST
-    for record in json.loads(read_small_text(path)) if path.is_file() else ():
+    """Load what `find_cast` has written to a folder."""
+    people = {}
+    for record in json.loads(read_small_text(folder / _LIST)):
         met = {int(number): time for number, time in record["met"].items()}
         people[record["number"]] = Appearance(**{**record, "met": met}, picture=np.zeros((0, 0, 3), np.uint8))
-    return Cast(known_people(folder), people)
+    return Cast(Scene.open(folder / SCENE), people)
 
 
-def _portrait(person: Appearance, known: KnownPeople) -> UInt8Array:
-    """Head and shoulders of a person; the whole picture if their position is unknown."""
-    picture = person.picture
-    joints = next((each.joints for each in known.at(person.time) if each.number == person.number), None)
-    if joints is not None:
-        half = _SHOULDERS * torso_of(joints)
-        x, y = (head_of(joints) - person.box[:2]).tolist()
-        left, top = max(0, round(x - half)), max(0, round(y - 0.8 * half))
-        found = picture[top : top + round(2 * half), left : left + round(2 * half)]
-        picture = found if min(found.shape[:2]) >= _MIN_SIDE else picture
-    return drawing.thumbnail(picture, min(_MAX_HEIGHT, picture.shape[0]))
+def _portrait(person: Appearance) -> UInt8Array:
+    """The square at the top of somebody's picture, which shows head and shoulders of those who stand."""
+    picture = person.picture[: person.picture.shape[1]]
+    return drawing.thumbnail(picture, min(_MAX_HEIGHT, len(picture)))

@@ -2,11 +2,10 @@
 
 import threading
 from collections import deque
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from fractions import Fraction
-from functools import lru_cache, partial
+from functools import cached_property, lru_cache, partial
+from math import inf
 from pathlib import Path
 
 import numpy as np
@@ -14,24 +13,23 @@ import numpy as np
 from .. import drawing, ops
 from .._core.errors import InputError, OptionError
 from .._core.types import Clip, Float32Array, Point, UInt8Array
-from ..networks.features import Detailed, FeatureExtractor
-from ..detection.templates import built_in_library, make_template, saliency_maps
-from ..obfuscation.factory import Networks, assemble
-from ..obfuscation.obfuscators import Explained
-from ..obfuscation.remembering import RememberingNetworks
+from ..networks.features import Detailed, FeatureExtractor, ViTEncoder
+from ..obfuscation.methods import build_obfuscator
+from ..obfuscation.networks import Networks
+from ..obfuscation.obfuscators import Selective
 from ..ops import Mask
-from ..pipeline.obfuscation import region_for
 from ..pipeline.runner import Window, first_frames
 from ..pipeline.settings_file import ClickedTemplate, Settings
-from ..pipeline.shape_following import follow_shape
-from ..regions import Pick, Rectangle
-from ..video import open_source, read_picture
-from .cast import Cast, read_cast
+from ..rendering.areas import Rectangle
+from ..rendering.cover import scene_frames
+from ..rendering.selection import Pick, subject_at
+from ..selective.templates import OBJECT_FEATURES, built_in_library, make_object_template, saliency_maps
+from ..video import open_source, probe, read_picture
+from .cast import Cast, frame_at, read_cast
 from .workspace import Film, Moment, Project, Workspace
 
 _CONTEXT_FRAMES = 1  # earlier frames that are processed too, for motion
 _MAX_SIDE = 1600  # pixels of the long side of pictures
-_MIN_OPACITY = 0.3  # opacity of a detection
 _MIN_SALIENCY = 0.5  # saliency of a match
 
 # A person who was missed:
@@ -40,10 +38,6 @@ _HEIGHTS = (0.03, 0.9)  # minimum and maximum height, relative to the frame
 _DEFAULT_SIZE = (0.14, 0.36)  # width and height without any detection, relative to the height of the frame
 _MARGIN = 0.12  # margin on each side, relative to the person
 
-# A false detection:
-_STEP, _STEPS = 0.5, 12  # seconds and number of steps to go back to the first detection
-_AREA_RATIOS = (0.4, 2.5)  # area of an earlier detection of the same object, relative to the one at the click
-
 
 class Previewer:
     """Renders previews, one at a time. Networks are loaded once. Thread-safe."""
@@ -51,7 +45,7 @@ class Previewer:
     def __init__(self, workspace: Workspace) -> None:
         self._workspace = workspace
         self._lock = threading.RLock()
-        self._networks = lru_cache(2)(_networks_of)
+        self._networks, self._published = Networks(), lru_cache(1)(Networks)
         self._clips = lru_cache(3)(_clips_until)
         self._preview = lru_cache(4)(self._create_preview)
 
@@ -63,9 +57,9 @@ class Previewer:
         """
         with self._lock:
             if view == "matches":
-                image, extractor = self._frame_and_extractor(project, time)
-                template = project.settings.library().made_with(extractor.fingerprint).select([name])
-                return as_jpeg(drawing.overlay(image, saliency_maps(image, template, extractor)[0]))
+                template = project.settings.library()[name]
+                image, extractor = self._frame(project, time), self._networks.extractor_of(template.fingerprint)
+                return as_jpeg(drawing.overlay(image, saliency_maps(image, [template], extractor)[0]))
             source, film = self._workspace.source(project), project.film
             if view == "original":
                 return as_jpeg(self._clips(source, film, time)[-1].frames[-1])
@@ -81,9 +75,9 @@ class Previewer:
         Returns it with the fraction of the frame that it matches, and the name of the most similar other template.
         """
         with self._lock:
-            image, extractor = self._frame_and_extractor(project, time)
+            image, extractor = self._frame(project, time), self._objects
             origin = f"{project.film.name} at {x:g},{y:g}, {time:g} s"
-            template = make_template(name, image, Point(x, y), extractor, origin=origin)
+            template = make_object_template(name, image, [Point(x, y)], extractor, origin=origin)
             share = float((saliency_maps(image, [template], extractor)[0] >= _MIN_SALIENCY).mean())
         known = project.settings.library().made_with(extractor.fingerprint)
         others = [(float(each.vector @ template.vector), each.name) for each in known if each.name != name]
@@ -92,24 +86,25 @@ class Previewer:
     def missed_person(self, project: Project, x: float, y: float, time: float) -> tuple[Rectangle, Float32Array | None]:
         """Locate a person who was missed, see `missed_person`."""
         with self._lock:
-            image, extractor = self._frame_and_extractor(project, time)
-            if not project.settings.make_preset().strict:
-                extractor = Networks("secure").extractor(still=project.film.is_image)
-            return missed_person(image, Point(x, y), extractor)
+            extractor = self._networks.extractor(still=project.film.is_image)
+            return missed_person(self._frame(project, time), Point(x, y), extractor)
 
     def false_detection(self, project: Project, x: float, y: float, time: float) -> Pick:
-        """Follow a false detection back to its first appearance, see `false_detection`."""
-        return false_detection(self._workspace.source(project), x, y, time, partial(self._detected_at, project))
-
-    def _detected_at(self, project: Project, x: float, y: float, time: float) -> Mask | None:
-        """The connected detection at a point, (H, W) bool; None if there is none. Drawn areas do not count."""
-        settings = replace(project.settings, areas=(), who="everyone", leave_out=(), whole_frame=False)
-        if not settings.hide:
-            return None
-        with self._lock:
-            source = self._workspace.source(project)
-            found = self._obfuscated(source, self._clips(source, project.film, time), settings)
-            return _component_at(ops.to_host(found.opacity[-1]) > _MIN_OPACITY, x, y)
+        """The pick that selects the track at a point from its beginning. Raises OptionError if there is none."""
+        if project.people != "found":
+            raise OptionError("the video is still being analysed; wait until its people are listed")
+        scene, film = read_cast(self._workspace.people_folder(project)).scene, project.film
+        try:
+            frame = frame_at(scene, time + 0.5 / film.frame_rate)
+            track = subject_at(Pick(x, y, frame.time), frame, (film.height, film.width)).views[0].track
+        except OptionError:
+            raise OptionError("nothing is hidden there; click on something that is hidden") from None
+        # Between keyframes, a track is there from the frame after the previous one.
+        views = ((each.time, view) for each in scene_frames(scene.keyframes()) for view in each.subjects)
+        start, first = next((at, subject.views[0]) for at, subject in views if subject.views[0].track == track)
+        row, column = np.unravel_index(ops.depth(np.pad(first.cells, 1) > 0).argmax(), np.add(first.cells.shape, 2))
+        scale = film.height / frame.grid[0]
+        return Pick(float(first.left + column - 0.5) * scale, float(first.top + row - 0.5) * scale, start)
 
     def moment(self, project: Project, result: Path, moment: Moment) -> bytes:
         """The surroundings of a moment to review as JPEG: original and result side by side."""
@@ -124,49 +119,52 @@ class Previewer:
         drawing.outline(pictures[0], moment.box)
         return as_jpeg(drawing.side_by_side([drawing.thumbnail(_crop_around(each, moment), 150) for each in pictures]))
 
-    def _frame_and_extractor(self, project: Project, time: float) -> tuple[UInt8Array, FeatureExtractor]:
-        """The frame at the given time, and the feature extractor for it."""
-        source = self._workspace.source(project)
-        last = self._clips(source, project.film, time)[-1]
-        networks = self._networks_for(project.settings, (source, last.pts[-1]))
-        return last.frames[-1], networks.extractor(still=project.film.is_image, frames=last.frames[-1:])
+    @cached_property
+    def _objects(self) -> FeatureExtractor:
+        return ViTEncoder(OBJECT_FEATURES)
+
+    def _frame(self, project: Project, time: float) -> UInt8Array:
+        return ops.to_host(self._clips(self._workspace.source(project), project.film, time)[-1].frames[-1])
 
     def _create_preview(
         self, source: Path, film: Film, time: float, settings: Settings, cast: Cast | None
     ) -> tuple[UInt8Array, UInt8Array]:
         clips = self._clips(source, film, time)
         original = clips[-1].frames[-1]
-        settings = _settings_at(settings, clips[0].pts[0], clips[-1].pts[-1])
-        if settings.hides_nothing:
+        times = float(clips[0].pts[0]), float(clips[-1].pts[-1])
+        if _active(settings, *times).hides_nothing:
             return drawing.overlay(original, ops.zeros(original.shape[:2])), original
-        last = self._obfuscated(source, clips, settings, cast)
+        networks = self._networks if settings.make_preset().tracks_people else self._published(settings.preset)
+        with ops.single_threaded():
+            *_, last = method_for(source, settings, *times, cast, networks).explain(iter(clips))
         return drawing.overlay(original, ops.to_host(last.opacity[-1])), ops.to_host(last.obfuscated.frames[-1])
 
-    def _obfuscated(
-        self, source: Path, clips: tuple[Clip, ...], settings: Settings, cast: Cast | None = None
-    ) -> Explained:
-        """Obfuscate clips. Returns the last one."""
-        frames = partial(first_frames, source, Window())
-        with open_source(source) as opened:
-            info = opened.info
-        networks, where = self._networks_for(settings, (source, clips[-1].pts[-1])), settings.where()
-        if cast is None:
-            where, people = replace(where, keep_people=(), only_people=()), networks.people(still=info.is_image)
-        else:
-            people = cast.known
-        region, flow, _ = region_for(networks, info, where, settings.library(), frames=frames, whole=False)
-        method = assemble(settings.make_preset(), region, flow, seed=settings.seed, frames=frames, people=people)
-        with ops.single_threaded():
-            *_, last = method.explain(iter(clips))
-        return last
 
-    def _networks_for(self, settings: Settings, image: object) -> Networks:
-        """The networks of a preset. They cache their results for one image."""
-        return self._networks(settings.preset, settings.smallest_person).about(image)
+def method_for(
+    source: Path, settings: Settings, start: float, end: float, cast: Cast | None, networks: Networks | None = None
+) -> Selective:
+    """The method for a part of a video, in seconds. Until its people are known, everybody is hidden."""
+    where = _active(settings, start, end).where()
+    if cast is None:
+        where = replace(where, keep_people=(), only_people=(), leave_out=())
+    # The scene was made with the usual settings. Smaller people are looked for here, unless numbers are needed.
+    is_usable = settings.smallest_person is None or where.keeps_people or bool(where.leave_out)
+    return build_obfuscator(
+        where=where,
+        preset=settings.make_preset(),
+        scene=cast.scene if cast is not None and is_usable else None,
+        library=settings.library(),
+        networks=networks,
+        seed=settings.seed,
+        info=probe(source),
+        frames=partial(first_frames, source, Window()),
+    )
 
 
-def _networks_of(preset: str, smallest_person: float | None) -> RememberingNetworks:
-    return RememberingNetworks(Settings(preset=preset, smallest_person=smallest_person).make_preset())
+def _active(settings: Settings, start: float, end: float) -> Settings:
+    """Settings with only the areas that are active between these times."""
+    areas = (each for each in settings.areas if (each.times[0] or 0) <= end and start < (each.times[1] or inf))
+    return replace(settings, areas=tuple(areas))
 
 
 def _clips_until(path: Path, film: Film, time: float) -> tuple[Clip, ...]:
@@ -185,19 +183,6 @@ def _clips_until(path: Path, film: Film, time: float) -> tuple[Clip, ...]:
                 return tuple(replace(clip, start=index) for index, clip in enumerate(last))
     with open_source(path, clip_length=1) as source:
         return (next(iter(source)),)
-
-
-def _settings_at(settings: Settings, first: Fraction, last: Fraction) -> Settings:
-    """Settings with only the areas and false detections that are active at this time."""
-    areas = tuple(
-        area
-        for area in settings.areas
-        if (area.times[0] or 0) <= last and (area.times[1] is None or last < area.times[1])
-    )
-    leave_out = tuple(
-        pick for pick in settings.leave_out if first <= Fraction(pick.time).limit_denominator(1_000_000) <= last
-    )
-    return replace(settings, areas=areas, leave_out=leave_out)
 
 
 def as_jpeg(picture: UInt8Array) -> bytes:
@@ -262,31 +247,3 @@ def missed_person(
     right, bottom = min(width, round(left + wide)), min(height, round(top + high))
     left, top = max(0, round(left)), max(0, round(top))
     return Rectangle(left, top, max(4, right - left), max(4, bottom - top)), outline
-
-
-def false_detection(
-    path: Path, x: float, y: float, time: float, detected_at: Callable[[float, float, float], Mask | None]
-) -> Pick:
-    """Follow a false detection at a point back to its first appearance.
-
-    detected_at: returns the detection at (x, y, time) as a mask (H, W), or None.
-    """
-    mask = detected_at(x, y, time)
-    if mask is None:
-        raise OptionError("nothing is hidden there; click on something that is hidden")
-    best, area = Pick(x, y, time), int(mask.sum())
-    left, top, width, height = _box_of(mask)
-    way = follow_shape(
-        path, Rectangle(left, top, width, height), time, mask=mask.astype(np.float32), seconds=_STEP * _STEPS, work=10
-    )
-    first = max(0.0, way.times[0] or 0.0, *(doubt for doubt in way.doubts[:1] if doubt < time))
-    for earlier in (time - _STEP * step for step in range(1, _STEPS + 1)):
-        if earlier < first:
-            break
-        x0, y0, x1, y1 = way.at(earlier).box()
-        place = x0 + (x - left) / width * (x1 - x0), y0 + (y - top) / height * (y1 - y0)
-        before = detected_at(*place, earlier)
-        if before is None or not _AREA_RATIOS[0] * area <= int(before.sum()) <= _AREA_RATIOS[1] * area:
-            break
-        best = Pick(round(place[0], 1), round(place[1], 1), earlier)
-    return best

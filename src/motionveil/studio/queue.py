@@ -3,27 +3,27 @@
 import logging
 import secrets
 import threading
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from dataclasses import replace
-from fractions import Fraction
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 from .._core.atomic_files import remove
 from .._core.errors import MotionveilError, OptionError
-from .._core.sections import SECTION
+from ..obfuscation.methods import Wanted
+from ..pipeline.analysis import analyse
 from ..pipeline.obfuscation import obfuscate_video
-from ..pipeline.runner import OnProgress, Progress, Section
+from ..pipeline.runner import OnProgress, Progress, Window
 from ..pipeline.settings_file import Settings
 from ..pipeline.worker_process import WorkerDiedError, WorkerProcess
-from ..regions import Doubt, MovingShape
+from ..scene.scene import PERSON, Doubt
 from ..video import Encoding
-from .cast import Cast, find_cast, keep_people, known_people, read_cast
-from .workspace import Film, FilmRun, MissingError, Moment, Project, RunAudit, Workspace, WorkState, now
+from .cast import find_cast, read_cast
+from .preview import method_for
+from .workspace import FilmRun, MissingError, Moment, Project, RunAudit, Workspace, WorkState, now
 
 _log = logging.getLogger(__name__)
-Box = tuple[int, int, int, int]  # left, top, width, height
 AUDIT = "audit"  # subfolder of a run that holds its audit report
 _TIMEOUT = 15.0  # seconds to wait for the end of a cancelled task, which is killed earlier
 
@@ -155,7 +155,7 @@ class Queue:
         project = self._workspace.find(task.project)
         source, people = self._workspace.source(project), self._workspace.people_folder(project)
         if task.kind == "people":
-            self._call(find_cast, source, people, project.film)
+            self._call(find_cast, source, people)
             self._record(task, "done")
             return
         _, run = self._workspace.find_run(task.project, task.run)
@@ -167,7 +167,7 @@ class Queue:
             folder.mkdir(parents=True, exist_ok=True)
             suffix = source.suffix.lower() if source.suffix.lower() in (".png", ".jpg") else ".png"
             target = folder / f"result{suffix if project.film.is_image else '.mp4'}"
-            fields = self._call(create_video, source, target, run, project.film, people)
+            fields = self._call(create_video, source, target, run, people)
         self._record(task, "done", **fields)
 
     def _call(self, function: Callable[..., Any], *arguments: Any) -> Any:
@@ -229,32 +229,41 @@ class Queue:
             self._workspace.change(task.project, changed)
 
 
-def create_video(
-    source: Path, target: Path, run: FilmRun, film: Film, people: Path, *, on_progress: OnProgress
-) -> dict[str, Any]:
+def create_video(source: Path, target: Path, run: FilmRun, people: Path, *, on_progress: OnProgress) -> dict[str, Any]:
     """Create the result of a run. Returns the fields of `FilmRun` that describe it.
 
-    people: folder of saved tracks, which are computed if missing.
+    people: the folder of `find_cast`.
     """
-    settings, known = run.settings, known_people(people, still=film.is_image)
-    result = obfuscate_video(
-        source,
-        target,
-        where=settings.where(),
-        library=settings.library(),
-        preset=settings.make_preset(),
-        encoding=settings.encoding(),
-        preview=run.with_preview,
-        overwrite=True,  # an orphaned worker may have finished the file
-        record=True,
-        seed=settings.seed,
-        people=known,
-        on_progress=on_progress,
-    )
-    keep_people(people, known)
+    settings, library, preset = run.settings, run.settings.library(), run.settings.make_preset()
+    where, scene = settings.where(), None
+    wanted = Wanted.of(where, preset, library)
+    with ExitStack() as stack:
+        if PERSON in wanted.labels:
+            find_cast(source, people, on_progress=on_progress)
+            scene = read_cast(people).scene
+            if wanted.missing_in(scene) or settings.smallest_person is not None:
+                analysed = analyse(source, where=where, preset=preset, library=library, on_progress=on_progress)
+                scene = stack.enter_context(analysed)
+                where = read_cast(people).translated(where, scene)
+        result = obfuscate_video(
+            source,
+            target,
+            where=where,
+            scene=scene,
+            library=library,
+            preset=preset,
+            encoding=settings.encoding(),
+            preview=run.with_preview,
+            overwrite=True,  # an orphaned worker may have finished the file
+            record=True,
+            seed=settings.seed,
+            on_progress=on_progress,
+        )
+    is_same = scene is not None and scene is read_cast(people).scene
+    moments = [Moment(each.time, each.box, each.number if is_same else None) for each in result.doubts]
     return {
         "output": target.name, "frames": result.num_frames, "seconds": round(result.seconds, 3),
-        "notices": result.notices, "moments": moments_of(result.doubts, read_cast(people), settings),
+        "notices": result.notices, "moments": sorted(moments, key=lambda moment: moment.time),
     }  # fmt: skip
 
 
@@ -262,17 +271,11 @@ def play_section(
     source: Path, target: Path, settings: Settings, start: float, end: float, people: Path | None, *,
     on_progress: OnProgress,
 ) -> None:  # fmt: skip
-    """Create a few seconds of the result, like a section of a long video.
-
-    people: folder of saved tracks, if any.
-    """
-    seed = secrets.randbits(63) if settings.seed is None else settings.seed
-    section = Section(Fraction(start), Fraction(end), SECTION, seed)
-    obfuscate_video(
-        source, target, where=settings.where(), library=settings.library(), preset=settings.make_preset(),
-        section=section, people=None if people is None else read_cast(people).known,
-        encoding=Encoding(repeatable=settings.seed is not None), on_progress=on_progress,
-    )  # fmt: skip
+    """Create a few seconds of the result. people: the folder of `find_cast`, if that is complete."""
+    method = method_for(source, settings, start, end, None if people is None else read_cast(people))
+    encoding = Encoding(repeatable=settings.seed is not None)
+    window = Window(start or None, end)
+    obfuscate_video(source, target, obfuscator=method, window=window, encoding=encoding, on_progress=on_progress)
 
 
 def audit_result(
@@ -286,7 +289,7 @@ def audit_result(
     from ..audit import KnownMethod, audit_video
 
     settings = run.settings
-    doubts = tuple(Doubt(Fraction(each.time).limit_denominator(1_000_000), each.box) for each in run.moments)
+    doubts = tuple(Doubt(each.time, each.box) for each in run.moments)
     method = KnownMethod(
         settings.make_preset(), settings.where(), seeded=settings.seed is not None, doubts=doubts,
         library=settings.library(),
@@ -301,31 +304,3 @@ def audit_result(
         if part["asked"]
     ]
     return {"level": audit.level, "headline": str(audit.report["verdict"]["headline"]), "coverage": coverage}
-
-
-def moments_of(doubts: Sequence[Doubt], cast: Cast, settings: Settings) -> list[Moment]:
-    """The moments to review, with the person concerned. Moments of people who stay visible are left out.
-
-    Moments at the same time and place are merged, such as those of a head and of the person that it belongs to.
-    """
-    where = settings.where()
-    of_areas = [doubt for area in settings.areas if isinstance(area, MovingShape) for doubt in area.as_doubts()]
-    found: list[tuple[Fraction, Box]] = []
-    for doubt in doubts:
-        if doubt.message is None and doubt not in of_areas and cast.person_in(doubt.box, doubt.time, where)[1]:
-            continue
-        for index, (time, box) in enumerate(found):
-            if time == doubt.time and (both := _merge_boxes(box, doubt.box)) is not None:
-                found[index] = time, both
-                break
-        else:
-            found.append((doubt.time, doubt.box))
-    return [Moment(float(time), box, cast.person_in(box, time, where)[0]) for time, box in found]
-
-
-def _merge_boxes(one: Box, other: Box) -> Box | None:
-    """The bounding box of two boxes, or None if they do not overlap."""
-    left, top = min(one[0], other[0]), min(one[1], other[1])
-    width = max(one[0] + one[2], other[0] + other[2]) - left
-    height = max(one[1] + one[3], other[1] + other[3]) - top
-    return (left, top, width, height) if width < one[2] + other[2] and height < one[3] + other[3] else None

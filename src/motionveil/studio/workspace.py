@@ -61,7 +61,7 @@ class Film:
 
 @dataclass(frozen=True)
 class Moment:
-    """A moment to review, see `regions.Doubt`."""
+    """A moment to review, see `Doubt`."""
 
     time: float  # seconds
     box: tuple[int, int, int, int]  # left, top, width, height

@@ -10,7 +10,6 @@ from .encoding import (
     VIDEO_SUFFIXES,
     Encoding,
     codec_available,
-    encoding_of_parts,
 )
 from .files import (
     SourceFile,
@@ -29,4 +28,4 @@ from .files import (
 from .metadata import Contents, StreamContents, Tag, read_contents
 from .reading import Video, open_source, open_video, probe, read_picture
 from .source import Source
-from .writer import EncodedPart, Target, VideoWriter, check_target
+from .writer import Target, VideoWriter, check_target

@@ -40,6 +40,7 @@ from .files import (
     video_stream,
 )
 from .source import Pixels, ReadOptions, Source, resized
+from .spherical import is_spherical
 
 _STEPS_BACK = (0, 2, 10, 60)  # seconds before the start at which to look for a keyframe that precedes it
 _MAX_FILL = 60  # seconds; longer gaps are not filled with repeated frames
@@ -143,6 +144,7 @@ class StreamSource(Source):
             sample_aspect_ratio=aspect,
             start=self.options.first,
             colours=colours_of(frame),
+            is_spherical=is_spherical(frame),
         )
 
     def _rate_is_guessed(self, decoder: Decoder) -> bool:

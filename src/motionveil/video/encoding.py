@@ -1,6 +1,6 @@
 """Output encoding: file formats, codecs, containers, audio and metadata."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
 
@@ -96,7 +96,7 @@ class Encoding:
 
 @dataclass(frozen=True)
 class Codec:
-    """A row of `CODECS`. Pixel formats are those for even sizes, and for odd widths or heights."""
+    """A row of `CODECS`."""
 
     encoder: str
     quality: int = 0
@@ -105,8 +105,8 @@ class Codec:
     speed_option: str = "preset"
     speed: str = ""
     speeds: tuple[str, ...] = ()  # values of `speed` from fast to slow; empty if it cannot be set
-    pixel_formats: tuple[str, str] = ("yuv420p", "yuv420p")
-    deep_formats: tuple[str, str] | None = None  # with 10 bits; None if there is none that players support
+    pixel_format: str = "yuv420p"
+    deep_format: str | None = None  # with 10 bits; None if there is none that players support
     options: dict[str, str] = field(default_factory=dict)
     repeatable: dict[str, str] = field(default_factory=dict)  # options that make the output deterministic
     strip: str | None = None  # a bitstream filter that removes the encoder's version string
@@ -122,19 +122,18 @@ _X26X = ("ultrafast", "superfast", "veryfast", "faster", "fast", "medium", "slow
 CODECS = {
     # x264 is slow on noise. With the look-ahead of veryfast, superfast takes half its time and 9% more space.
     "h264": Codec("libx264", quality=20, best=0, worst=51, speed="superfast", speeds=_X26X,
-                  pixel_formats=("yuv420p", "yuv444p"),
                   options={"rc-lookahead": "10", "mbtree": "1"}, repeatable={"mbtree": "0"},
                   strip="filter_units=remove_types=6", stores_aspect=True),
     # x265 writes out of bounds below 64 pixels.
-    "hevc": Codec("libx265", 23, 0, 51, "preset", "veryfast", _X26X, ("yuv420p", "yuv444p"),
-                  ("yuv420p10le", "yuv444p10le"), {"x265-params": _X265}, tag="hvc1", smallest=64, stores_aspect=True),
+    "hevc": Codec("libx265", 23, 0, 51, "preset", "veryfast", _X26X, "yuv420p",
+                  "yuv420p10le", {"x265-params": _X265}, tag="hvc1", smallest=64, stores_aspect=True),
     "av1": Codec("libsvtav1", 30, 1, 63, "preset", "9", tuple(map(str, range(13, -1, -1))),
-                 deep_formats=("yuv420p10le", "yuv420p10le"), options={"svtav1-params": "lp=2:lookahead=16"}),
+                 deep_format="yuv420p10le", options={"svtav1-params": "lp=2:lookahead=16"}),
     "vp9": Codec("libvpx-vp9", 31, 0, 63, "cpu-used", "5", tuple(map(str, range(8, -1, -1))),
                  options={"b": "0", "deadline": "good", "row-mt": "1", "lag-in-frames": "10"}),
-    "ffv1": Codec("ffv1", pixel_formats=("bgr0", "bgr0"), deep_formats=("gbrp10le", "gbrp10le"),
+    "ffv1": Codec("ffv1", pixel_format="bgr0", deep_format="gbrp10le",
                   options={"level": "3", "slicecrc": "1"}),
-    "gif": Codec("gif", pixel_formats=("pal8", "pal8")),
+    "gif": Codec("gif", pixel_format="pal8"),
     "png": Codec("png"),
     "jpg": Codec("jpg", 95, 1, 100),
 }  # fmt: skip
@@ -180,7 +179,7 @@ def choose(target: Path, encoding: Encoding, *, deep: bool = False) -> tuple[str
     if container is None:
         known = ", ".join(CONTAINERS)
         raise OutputError(f"{target} has an unsupported extension: use one of {known}, or an image format")
-    deep_codecs = [name for name in container.codecs if CODECS[name].deep_formats and container.stores_colours]
+    deep_codecs = [name for name in container.codecs if CODECS[name].deep_format and container.stores_colours]
     name = encoding.codec or (deep_codecs if deep and deep_codecs else container.codecs)[0]
     if name not in container.codecs:
         homes = [extension for extension, other in CONTAINERS.items() if name in other.codecs]
@@ -206,16 +205,6 @@ def choose_image_suffix(target: Path, encoding: Encoding) -> str:
     if suffix or encoding.codec not in (None, "png", "jpg"):
         raise OptionError(f"{target} is an image output: choose png or jpg, or name a video such as {target.stem}.mp4")
     return f".{encoding.codec or 'png'}"
-
-
-def encoding_of_parts(target: Path, encoding: Encoding) -> Encoding | None:
-    """The encoding for the parts of a video, which are MP4 files; None if the target cannot be joined from parts."""
-    if target.suffix.lower() not in CONTAINERS or encoding.colours != "standard":
-        return None
-    codec, container = choose(target, encoding)
-    if codec not in CONTAINERS[".mp4"].codecs or container.format == "avi":  # which stores no display order
-        return None
-    return replace(encoding, codec=codec, overwrite=True, audio="drop", metadata="drop")
 
 
 def codec_available(name: str) -> bool:

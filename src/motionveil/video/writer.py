@@ -1,7 +1,7 @@
 """Writes videos and images atomically.
 
-`VideoWriter` is the entry point. For videos it uses an `Encoder`, which encodes frames with their exact times, or a
-`Joiner`, which joins encoded parts. Both add audio and tags.
+`VideoWriter` is the entry point. For videos it uses an `Encoder`, which encodes frames with their exact times, and adds
+audio and tags.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from io import BytesIO
 from pathlib import Path
-from typing import Any, NamedTuple, Self, cast
+from typing import Any, Self, cast
 
 import av
 import cv2
@@ -45,10 +45,11 @@ from .encoding import (
     choose,
     choose_image_suffix,
 )
-from .files import NUMBER, encrypted_message, file_location, is_numbered, open_container, video_stream
+from .files import NUMBER, encrypted_message, file_location, is_numbered, open_container
 from .heif import encode_heic
 from .images import read_photo
 from .metadata import PhotoTags, read_photo_tags
+from .spherical import PLACEHOLDER, mark_spherical
 
 _DEFAULT = Encoding()
 
@@ -86,7 +87,7 @@ class Target:
     def has_full_colour(self, encoding: Encoding) -> bool:
         """Whether the format stores colour at full resolution, unlike YUV 4:2:0."""
         is_picture = self.is_folder or self.is_still
-        return is_picture or CODECS[choose(self.path, encoding)[0]].pixel_formats[0] != "yuv420p"
+        return is_picture or CODECS[choose(self.path, encoding)[0]].pixel_format != "yuv420p"
 
     def check(self, sources: Iterable[str | Path | int], overwrite: bool) -> None:
         """Raise OutputError if the target is not writable, is a source, or exists without `overwrite`."""
@@ -158,7 +159,6 @@ class VideoWriter:
         audio_from: The source file, for audio and tags if ``encoding`` keeps them, and for the transparency of an
             image.
         private: Make the output readable by its owner only, as it is while being written.
-        parts: Encoded videos to join, instead of frames to write.
 
     Raises:
         OutputError: If the target exists, is not writable, the disk is full, or no frame was written.
@@ -180,13 +180,12 @@ class VideoWriter:
         encoding: Encoding = _DEFAULT,
         audio_from: str | Path | None = None,
         private: bool = False,
-        parts: Sequence[EncodedPart] = (),
     ) -> None:
         self.notices: list[str] = []
         """Messages about unusual properties of the output."""
         self._target = Target.parse(target)
         self._info = info
-        self._parts, self._count = parts, len(parts)
+        self._count = 0
         self._overwrite, self._private = encoding.overwrite, private
         self._finished = self._committed = False
         self._is_deep = encoding.colours == "keep" and info.colours is not None
@@ -226,19 +225,16 @@ class VideoWriter:
             writer.alpha = None
         return writer
 
-    def _encoder(self, encoding: Encoding, source: str | Path | None) -> Encoder | Joiner:
+    def _encoder(self, encoding: Encoding, source: str | Path | None) -> Encoder:
         codec, container = choose(self._target.path, encoding, deep=self._is_deep)
         if (encoding.audio == "keep" or encoding.keeps_tags) and not (source and Path(source).is_file()):
             raise OptionError("audio and tags are kept only if the source is a video file: omit `audio` and `metadata`")
         aspect = self._info.sample_aspect_ratio
         if aspect != 1 and container.format in ("matroska", "webm") and not CODECS[codec].stores_aspect:
             self.notices.append(f"pixels become square (the aspect ratio was {aspect}): h264 or .mp4 keep it")
-        encoder: Encoder | Joiner
-        if self._parts:
-            encoder = Joiner(self._temporary, self._info, container, self._parts)
-        else:
-            options = encoding.options(codec)
-            encoder = Encoder(self._temporary, self._info, codec, container, options, deep=self._is_deep)
+        if self._info.is_spherical and container.format not in ("mp4", "mov"):
+            self.notices.append("players will not recognise the result as 360° video: .mp4 or .mov keep that")
+        encoder = Encoder(self._temporary, self._info, codec, container, encoding.options(codec), deep=self._is_deep)
         self._stack.callback(encoder.close)
         self._stack.callback(remove, self._temporary)  # closing may write it again; `temporary_path` deletes that
         self.notices += encoder.start(
@@ -259,7 +255,6 @@ class VideoWriter:
         if (width, height) != (self._info.width, self._info.height):
             size = f"{self._info.width}x{self._info.height}"
             raise OptionError(f"frames for this writer must be {size}, not {width}x{height}")
-        assert not isinstance(self._sink, Joiner), "frames cannot be added to encoded parts"
         with _as_output_errors(self._target.path):
             frames = deep if self._is_deep and deep is not None else clip.frames
             for frame, time in zip(frames, clip.pts, strict=True):
@@ -406,6 +401,7 @@ class Encoder(_VideoFile):
             size = f"{info.width}x{info.height}"
             raise OptionError(f"{codec} needs frames of at least {least}x{least}, not {size}: choose h264")
         super().__init__(path, info, container)
+        self._path, self._is_spherical = path, info.is_spherical and container.format in ("mp4", "mov")
         self._time_base = _time_base(info.frame_rate, container.format)
         self._held: av.VideoFrame | None = None
         self._gap = max(round(1 / info.frame_rate / self._time_base), 1)
@@ -424,9 +420,12 @@ class Encoder(_VideoFile):
         stream = cast(
             "VideoStream", self.container.add_stream(codec.encoder, rate=info.frame_rate.limit_denominator(65535))
         )
-        stream.width, stream.height = info.width, info.height
-        formats = codec.pixel_formats if colours is None else codec.deep_formats or codec.pixel_formats
-        stream.pix_fmt = formats[info.width % 2 or info.height % 2]
+        stream.pix_fmt = codec.pixel_format if colours is None else codec.deep_format or codec.pixel_format
+        # Chroma at half the resolution needs even sides, and players reject any other.
+        is_padded = "420" in stream.pix_fmt
+        stream.width, stream.height = (side + side % 2 * is_padded for side in (info.width, info.height))
+        if self._is_spherical:
+            stream.metadata["title"] = PLACEHOLDER
         context = stream.codec_context
         context.time_base = self._time_base
         options = {**codec.options, **options}
@@ -441,7 +440,7 @@ class Encoder(_VideoFile):
         if self.container.format.name == "avi":
             context.max_b_frames = 0  # AVI stores no display order
         if stream.pix_fmt.startswith("yuv"):
-            matrix = BT709 if default_matrix(info.height) == BT709 else SMPTE170M
+            matrix = BT709 if default_matrix(stream.height) == BT709 else SMPTE170M
             context.color_primaries = context.color_trc = matrix
             context.colorspace = BT2020 if is_wide else matrix
             context.color_range = LIMITED
@@ -451,8 +450,8 @@ class Encoder(_VideoFile):
 
     def start(self, audio: str | Path | None, tags: str | Path | None, target: Path) -> list[str]:
         size, notices = f"{self._info.width}x{self._info.height}", []
-        if (self.stream.pix_fmt or "").startswith("yuv444p"):
-            notices.append(f"the size {size} is odd, so chroma is stored as 4:4:4, which some players reject")
+        if (padded := f"{self.stream.width}x{self.stream.height}") != size:
+            notices.append(f"the size {size} is odd, which players reject: it is padded to {padded}")
         try:
             return notices + super().start(audio, tags, target)
         except (av.error.ArgumentError, av.error.ExternalError) as error:
@@ -467,7 +466,9 @@ class Encoder(_VideoFile):
             tick = max(tick, last + 1)
             self._gap = tick - last
             self._encode_held(self._gap)
-        self._held = self._convert(frame)
+        rows, columns = self.stream.height - frame.shape[0], self.stream.width - frame.shape[1]
+        padded: Any = np.pad(frame, [(0, rows), (0, columns), (0, 0)], "edge") if rows or columns else frame
+        self._held = self._convert(padded)
         self._held.pts = tick
         self._held.time_base = self._time_base
 
@@ -515,6 +516,8 @@ class Encoder(_VideoFile):
         if self._audio is not None:
             self._audio.copy_until((last + duration) * self._time_base)
         self.container.close()
+        if self._is_spherical:
+            mark_spherical(self._path)
 
 
 def _mastering_options(encoder: str, colours: Colours) -> dict[str, str]:
@@ -545,54 +548,6 @@ def _time_base(frame_rate: Fraction, container: str) -> Fraction:
         return 1 / frame_rate
     ticks = [math.lcm(frame_rate.numerator, grid) for grid in (90_000, 1000)]
     return Fraction(1, next((each for each in ticks if each <= 1_000_000), 90_000))
-
-
-class EncodedPart(NamedTuple):
-    """A video file that becomes part of another one. time: where it begins there, in seconds."""
-
-    path: Path
-    time: Fraction
-
-
-class Joiner(_VideoFile):
-    """Concatenates video files with identical encoder settings, without re-encoding."""
-
-    def __init__(self, path: Path, info: VideoInfo, container: Container, parts: Sequence[EncodedPart]) -> None:
-        super().__init__(path, info, container)
-        self._parts = parts
-        with open_container(file_location(parts[0].path)) as first:
-            template = video_stream(first, parts[0].path.name)
-            self._headers = template.codec_context.extradata
-            self._stream = self.container.add_stream_from_template(template, opaque=True)
-            self._stream.codec_context.framerate = info.frame_rate.limit_denominator(65535)
-            if container.format in ("mp4", "mov"):  # as in the parts
-                self._stream.codec_context.codec_tag = template.codec_context.codec_tag
-
-    def finish(self) -> None:
-        """Copy all parts and complete the file."""
-        end, last = Fraction(0), None
-        for path, time in self._parts:
-            with open_container(file_location(path)) as part:
-                stream = video_stream(part, path.name)
-                if stream.codec_context.extradata != self._headers:  # players use the headers of the first part only
-                    raise OutputError("the sections are from different versions of FFmpeg: use one, and omit `resume`")
-                assert stream.time_base is not None
-                shift = round(time / stream.time_base)
-                for packet in part.demux(stream):
-                    if not packet.size or packet.pts is None or packet.dts is None:
-                        continue
-                    packet.pts += shift
-                    # Decoding times begin before the first frame, and must not decrease.
-                    packet.dts = packet.dts + shift if last is None else max(last + 1, packet.dts + shift)
-                    last = packet.dts
-                    end = max(end, (packet.pts + (packet.duration or 0)) * stream.time_base)
-                    if self._audio is not None:
-                        self._audio.copy_until(packet.pts * stream.time_base)
-                    packet.stream = self._stream
-                    self.container.mux(packet)
-        if self._audio is not None:
-            self._audio.copy_until(end)
-        self.container.close()
 
 
 _AUDIO_ENCODERS = {"mp4": "aac", "mov": "aac", "matroska": "libopus", "webm": "libopus", "avi": "ac3"}

@@ -17,12 +17,12 @@ from motionveil import (
     DeviceImage,
     Filler,
     FlowEstimator,
-    Inverse,
     Networks,
     OptionError,
     Preset,
     Region,
     RememberingNetworks,
+    Scene,
     Selective,
     SolidColour,
     TemplateLibrary,
@@ -79,6 +79,14 @@ class Throughout:
         for length in lengths:
             assert union is not None
             yield np.repeat(union[None], length, 0)
+
+
+@dataclass
+class Nothing:
+    """The empty region."""
+
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
+        return (np.zeros(clip.frames.shape[:3], np.float32) for clip in clips)
 
 
 class _Still(FlowEstimator):
@@ -148,6 +156,11 @@ class Obfuscation:
         """Whether it needs a detection network."""
         return self.where.needs_templates
 
+    @property
+    def needs_scene(self) -> bool:
+        """Whether it hides according to a scene, see `motionveil.analyse`."""
+        return self.detects and self.preset.tracks_people
+
     def weights_files(self) -> list[Path]:
         """Return the weights files that the settings refer to; `as_record` contains only their names."""
         given = (options.get("weights") for options in (self.preset.feature_options, self.preset.flow_options))
@@ -170,6 +183,7 @@ class Obfuscation:
         frames: Callable[[], UInt8Array | None],
         library: TemplateLibrary | None = None,
         masks: Sequence[Path] = (),
+        scene: Scene | None = None,
     ) -> Selective:
         """Build the method for one source.
 
@@ -181,6 +195,7 @@ class Obfuscation:
             frames: Returns the first frames of the source.
             library: Default: the built-in templates.
             masks: Masks of this source, see `selections.Selection`.
+            scene: That of this source, if `needs_scene`. Without one, frames are analysed as they come.
 
         Raises:
             WeightsError: If weights are missing.
@@ -189,17 +204,17 @@ class Obfuscation:
         built_in = built_in_library()
         library = library or built_in
         where = replace(self.where, masks=tuple(masks)) if masks else self.where
-        extractor = networks.extractor(frames=frames) if where.needs_templates else None
+        extractor = networks.extractor(frames=frames) if where.needs_templates and not self.needs_scene else None
         if extractor is not None and not self.preset.strict:
             fitting = library.made_with(extractor.fingerprint)
             hide = tuple(name for name in library.names(where.hide) if name in fitting or name not in built_in)
             if not hide and not masks:
-                return Selective(Inverse(WholeFrame()), SolidColour(), _Still())
+                return Selective(Nothing(), SolidColour(), _Still())
             where = replace(where, hide=hide)
         moves = not where.whole_frame or self.preset.filler == "motion_noise"
         method = build_obfuscator(
-            where=where, preset=self.preset, library=library, extractor=extractor, frames=frames,
-            flow=networks.flow if moves else _Still(),
+            where=where, preset=self.preset, library=library, networks=networks, extractor=extractor, frames=frames,
+            scene=scene, flow=None if moves else _Still(),
         )  # fmt: skip
         if self.throughout:
             return Selective(Throughout(method.region), method.filler, method.flow)
@@ -251,7 +266,6 @@ OBFUSCATIONS: dict[str, Obfuscation] = {
     # The presets (`secure` as it was with noise), and Fig. 8: the same with i.i.d. noise.
     "secure": Obfuscation(_SECURE.with_filler("motion_noise"), _PERSON),
     STAND_IN: Obfuscation(_SECURE, _PERSON),
-    "stand_in_levelled": Obfuscation(_SECURE.with_options(level_gait=True), _PERSON),
     "secure_calm": Obfuscation(_secure("motion_noise", statistics="kinetics"), _PERSON),
     "figure_ground": Obfuscation(PRESETS["figure_ground"], _PERSON),
     "figure_ground_plain": Obfuscation(

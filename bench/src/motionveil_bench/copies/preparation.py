@@ -205,7 +205,9 @@ class Preparation:
             videos = [self.root / each for each in searched]
             library = self.libraries.found(networks.extractor(), videos, [self.digest(each) for each in searched])
         masks = [counterpart(Path(folder), source, inside=_MASK) for folder in found.where.masks]
-        return found.make(networks, partial(first_frames, self.root / source, Window()), library, masks)
+        given = self.prepare(source, found.of) if found.of else self.root / source
+        scene = networks.scene(given, found.where, found.preset, library) if found.needs_scene else None
+        return found.make(networks, partial(first_frames, self.root / source, Window()), library, masks, scene)
 
     def inputs_of(self, obfuscation: Made, source: str = "") -> dict[str, str]:
         """Return hashes of what determines copies in addition to the settings: templates that are not built in, masks,

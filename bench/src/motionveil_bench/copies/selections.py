@@ -93,7 +93,7 @@ def _changed(preset: Preset, given: Selection, table: Mapping[str, Any]) -> Pres
         changes["combine"] = given.combine
     coverage = replace(preset.coverage, **changes)
     if given.opacity is not None:
-        coverage = coverage.with_thresholds(*map(float, given.opacity))
+        coverage = replace(coverage, thresholds=(float(given.opacity[0]), float(given.opacity[1])))
     filling = {**given.fill_options, **{name: table[name] for name in ("grain", "statistics") if name in table}}
     changed = replace(preset, coverage=coverage).with_filler(given.fill or preset.filler, **filling)
     options = changed.filler_options

@@ -1,1 +1,0 @@
-"""Detection: dense descriptors, templates, saliency, and tracking over time."""

@@ -1,0 +1,156 @@
+"""Networks with a cache, for frames that are processed several times with different settings."""
+
+import hashlib
+import threading
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+from typing import Any, Self, TypeVar
+
+from .. import ops
+from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
+from ..flow import FlowEstimator
+from ..networks.features import DescriptorGrid, Detailed, FeatureExtractor
+from ..obfuscation.methods import Wanted
+from ..obfuscation.networks import Networks
+from ..obfuscation.presets import Preset
+from ..rendering.selection import Where
+from ..scene.storage import Scene
+from ..selective.template_transfer import Frames
+from ..selective.templates import TemplateLibrary
+from .analysis import analyse
+
+Result = TypeVar("Result")
+_MAX_BYTES = 1_000_000_000  # thousands of frames with the embedded encoder, hundreds with DINO and RAFT
+
+
+class ResultCache:
+    """A cache of results by key, with a maximum size in bytes. Thread-safe."""
+
+    def __init__(self, size: int) -> None:
+        self._size = size
+        self._held = 0
+        self._results: dict[object, Any] = {}
+        self._lock = threading.Lock()
+
+    def get_or_compute(self, key: object, compute: Callable[[], Result]) -> Result:
+        """Return the cached result for a key, or compute it.
+
+        When the cache is full, new results are not stored. Evicting the oldest instead would leave no hits at all when
+        a video that does not fit is processed again.
+        """
+        with self._lock:
+            if key in self._results:
+                cached: Result = self._results[key]
+                return cached
+        result = compute()
+        size = getattr(getattr(result, "descriptors", result), "nbytes", 0)
+        with self._lock:
+            if key not in self._results and self._held + size <= self._size:
+                self._results[key] = result
+                self._held += size
+        return result
+
+    def forget(self) -> None:
+        """Drop all results."""
+        with self._lock:
+            self._results.clear()
+            self._held = 0
+
+
+class _CachedNetwork:
+    """A network with a cache."""
+
+    def __init__(self, network: Any, results: ResultCache) -> None:
+        self._network, self._cache = network, results
+        self.device = getattr(network, "device", "cpu")
+
+    def __repr__(self) -> str:
+        return repr(self._network)
+
+    def _cached(self, compute: Callable[[], Result], *key: object) -> Result:
+        # Not by fingerprint, which extractors at several resolutions may share.
+        return self._cache.get_or_compute((id(self._network), *key), compute)
+
+
+class CachedExtractor(_CachedNetwork):
+    """A feature extractor with a cache."""
+
+    def __init__(self, extractor: FeatureExtractor, results: ResultCache) -> None:
+        super().__init__(extractor, results)
+        self.in_detail = cache(self._in_detail)
+
+    @property
+    def fingerprint(self) -> str:
+        return str(self._network.fingerprint)
+
+    @property
+    def channels(self) -> int:
+        return int(self._network.channels)
+
+    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+        grid: DescriptorGrid = self._cached(lambda: self._network(frames), _frames_key(frames))
+        return grid
+
+    def _in_detail(self, height: int, width: int) -> FeatureExtractor | None:
+        found = self._network.in_detail(height, width) if isinstance(self._network, Detailed) else None
+        return None if found is None else CachedExtractor(found, self._cache)
+
+
+Prepared = tuple[object, Callable[[], Any]]
+"""The key of a frame, and a function that prepares it, which runs only if flow has to be computed."""
+
+
+class CachedFlow(_CachedNetwork, FlowEstimator):
+    """A flow estimator with a cache."""
+
+    def prepare(self, frame: DeviceImage) -> Prepared:
+        """Return the frame's cache key, and defer preprocessing until a cache miss."""
+        return _frames_key(frame), cache(lambda: self._network.prepare(frame))
+
+    def between(self, source: Prepared, target: Prepared) -> DeviceFloats:
+        """Return the flow (h, w, 2) between two prepared frames, from the cache if possible."""
+        flow: DeviceFloats = self._cached(lambda: self._network.between(source[1](), target[1]()), source[0], target[0])
+        return flow
+
+
+class RememberingNetworks(Networks):
+    """The networks of a preset, with a cache of up to 1 GB for their results."""
+
+    def __init__(self, preset: Preset) -> None:
+        super().__init__(preset)
+        self._cache = ResultCache(_MAX_BYTES)
+        self._subject: object = None
+        self._caching: dict[bool, CachedExtractor] = {}
+
+    def about(self, subject: object) -> Self:
+        """Select the video or frame to process, and clear the cache if it has changed. Returns the networks."""
+        if subject != self._subject:
+            self._cache.forget()
+            self._subject = subject
+        return self
+
+    def scene(self, source: Path, where: Where, preset: Preset, library: TemplateLibrary | None = None) -> Scene:
+        """The scene of a video. It is shared by all presets that differ only in how it is rendered."""
+        settings = replace(preset.coverage, margin=0.0), preset.feature_options, preset.detector
+        key = repr((source, Wanted.of(where, preset, library).labels, settings))
+        options: dict[str, Any] = {"where": where, "preset": preset, "library": library, "networks": self}
+        return self._cache.get_or_compute(key, lambda: analyse(source, **options))
+
+    def extractor(self, *, still: bool = False, frames: Frames | UInt8Array | None = None) -> FeatureExtractor:
+        if still not in self._caching:
+            self._caching[still] = CachedExtractor(super().extractor(still=still, frames=frames), self._cache)
+        return self._caching[still]
+
+    def extractor_of(self, fingerprint: str) -> FeatureExtractor:
+        return CachedExtractor(super().extractor_of(fingerprint), self._cache)
+
+    @property
+    def flow(self) -> FlowEstimator:
+        return CachedFlow(super().flow, self._cache)
+
+
+def _frames_key(frames: DeviceImage) -> tuple[object, ...]:
+    """Cache key for frames, from their content and device."""
+    return ops.device_of(frames), frames.shape, hashlib.blake2b(ops.to_host(frames).tobytes()).digest()

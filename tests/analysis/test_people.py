@@ -1,0 +1,75 @@
+"""The embedded networks on frames that they were not trained on."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+from benchmarks.fidelity import frames_at
+
+from motionveil._core.types import UInt8Array
+from motionveil.analysis.people import PeopleFinder
+from motionveil.scene.scene import grid_of, union
+
+pytestmark = pytest.mark.data
+
+
+@pytest.fixture(scope="module")
+def finder() -> PeopleFinder:
+    return PeopleFinder()
+
+
+def labelled(data_dir: Path, clip: str, index: int) -> tuple[UInt8Array, np.ndarray]:
+    if not (data_dir / "judge" / clip).is_file():
+        pytest.skip(f"{data_dir} has no judge/{clip}")
+    labels = cv2.imread(str(data_dir / "judge" / "fidelity" / Path(clip).stem / f"{index}.png"), cv2.IMREAD_GRAYSCALE)
+    return frames_at(data_dir / "judge" / clip, [index])[index], np.asarray(labels) > 0
+
+
+def found_in(finder: PeopleFinder, frame: UInt8Array) -> np.ndarray:
+    mask = union(finder(np.ascontiguousarray(frame)), grid_of(*frame.shape[:2]))
+    return np.asarray(cv2.resize(mask.astype(np.uint8), frame.shape[1::-1])) > 0
+
+
+@pytest.mark.parametrize("turn", [0, 1, 2])
+def test_a_man_on_a_bed_is_found_in_any_orientation(finder: PeopleFinder, data_dir: Path, turn: int) -> None:
+    frame, man = (np.rot90(each, turn) for each in labelled(data_dir, "clips/lying_on_bed.mp4", 72))
+    found = found_in(finder, frame)
+    assert found[man].mean() > 0.85
+    assert found[~man].mean() < 0.03
+
+
+def test_hands_are_found_and_the_table_stays(finder: PeopleFinder, data_dir: Path) -> None:
+    frame, hands = labelled(data_dir, "clips/hands_closeup.mp4", 104)
+    found = found_in(finder, frame)
+    assert found[hands].mean() > 0.9
+    assert found[~hands].mean() < 0.1
+
+
+def test_small_players_are_found_one_by_one(finder: PeopleFinder, data_dir: Path) -> None:
+    frame, players = labelled(data_dir, "clips/team_sport.mp4", 62)
+    assert 13 <= len(finder(frame)) <= 30
+    assert found_in(finder, frame)[players].mean() > 0.8
+
+
+def test_people_and_clicked_objects_are_found_without_torch() -> None:
+    code = """
+import sys
+sys.modules["torch"] = None
+import numpy as np, motionveil
+image = np.random.default_rng(0).integers(90, 110, (96, 128, 3), np.uint8)
+image[30:60, 40:80] = 200, 30, 30
+extractor = motionveil.ViTEncoder("dinov2_vits14", short_side=112)
+library = motionveil.built_in_library().with_template(
+    motionveil.make_object_template("box", image, [motionveil.Point(60, 45)], extractor)
+)
+method = motionveil.build_obfuscator(hide="person,box", library=library, filler=motionveil.SolidColour(colour="black"))
+(result,) = motionveil.obfuscate_frames([image], obfuscator=method)
+print(result[45, 60].max(), result[88, 5].min() > 80)
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert done.stdout.split() == ["0", "True"]
