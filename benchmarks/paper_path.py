@@ -157,8 +157,7 @@ def ours(
 ) -> tuple[Clock, float, Float32Array, int]:
     """A preset on the clips: seconds by stage, seconds in all, saliency of every frame, passes of the network."""
     preset = get_preset(name)
-    examples = clips[0].frames[:2] if precision == "int8" else None
-    extractor = ViTEncoder("dino_vits8", weights=weights, precision=precision, examples=examples)
+    extractor = ViTEncoder("dino_vits8", weights=weights, precision=precision)
     flow = RAFTFlow(raft, **preset.flow_options)
     region = motionveil.TemplateSaliency(extractor, templates, coverage=preset.coverage)
     method = motionveil.Selective(region, motionveil.make_filler(preset.filler, seed=0, **preset.filler_options), flow)
@@ -242,7 +241,7 @@ def main() -> None:
     parser.add_argument("--weights", type=Path)
     parser.add_argument("--raft", type=Path, default=outside("weights", "raft-small.pth"))
     parser.add_argument("--frames", type=int, default=25)
-    parser.add_argument("--precision", default="auto", help="of our side: auto, bf16, f32 or int8")
+    parser.add_argument("--precision", default="auto", help="of our side: auto, bf16 or f32")
     parser.add_argument("--json", type=Path)
     options = parser.parse_args()
     for path in (options.video, options.raft):

@@ -24,7 +24,7 @@ from ._core.errors import (
 # Avoid the slow `typing` import: Ctrl-C during it would print a traceback.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from ._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, Point, Region, VideoInfo
+    from ._core.types import Clip, DeviceFrames, DeviceImage, Point, Region, VideoInfo
     from .audit import Attackers, Audit, audit_video
     from .fillers import (
         FILLERS,
@@ -78,7 +78,7 @@ if TYPE_CHECKING:
     __version__: str
 
 _LAZY = {
-    "_core.types": ("Clip", "DeviceFloats", "DeviceFrames", "DeviceImage", "Point", "Region", "VideoInfo"),
+    "_core.types": ("Clip", "DeviceFrames", "DeviceImage", "Point", "Region", "VideoInfo"),
     "audit": ("Attackers", "Audit", "audit_video"),
     "fillers": (
         "FILLERS", "FigureAndGround", "Filler", "GaussianBlur", "IidNoise", "Inpainting", "MeanFill", "MotionNoise",
@@ -117,7 +117,7 @@ _HOME = {name: module for module, names in _LAZY.items() for name in names}
 
 __all__ = [
     "FEATURE_EXTRACTORS", "FILLERS", "FLOW_ESTIMATORS", "PRESETS", "STATISTICS", "WEIGHTS", "Appearance", "Attackers",
-    "Audit", "Clip", "Coverage", "DISFlow", "DependencyError", "DescriptorGrid", "DeviceFloats", "DeviceFrames",
+    "Audit", "Clip", "Coverage", "DISFlow", "DependencyError", "DescriptorGrid", "DeviceFrames",
     "DeviceImage", "Encoding", "Explained", "Export", "FeatureExtractor", "FigureAndGround", "Filler", "FlowEstimator",
     "Found", "GaussianBlur", "IidNoise", "Inpainting", "InputError", "MaskVideo", "MeanFill", "MotionNoise",
     "MotionveilError", "Networks", "NoiseField", "NoiseStatistics", "Obfuscator", "OptionError", "OutputError",

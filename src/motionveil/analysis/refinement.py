@@ -15,7 +15,6 @@ import numpy as np
 from .._core.types import Float32Array
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import (
-    FRINGE,
     PERSON,
     Box,
     Detection,
@@ -26,7 +25,6 @@ from ..scene.scene import (
     Track,
     area,
     intersection,
-    shared_cells,
     slices,
     united,
     whole,
@@ -107,10 +105,6 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
                     summaries[each.track].occluded.add(summaries[each.track].end)
         before = keyframe
         yield keyframe
-
-
-
-
 
 
 def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
@@ -267,8 +261,6 @@ def _followed(
     if abs(keyframe.time - now.time) <= tuning.hold:
         return now, place.as_fringe()
     return None
-
-
 
 
 def _changed(place: Detection, keyframe: Keyframe) -> Mask:

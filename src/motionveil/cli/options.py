@@ -152,7 +152,7 @@ feature_options = option_set(
     _network("--bins", is_flag=True, default=None, help="Use log-binned descriptors, which include surroundings."),
     _network("--placement", type=click.Choice(["frame", "patches"]), help="How patches map to the frame."),
     _network("--engine", type=click.Choice(["auto", *ENGINES]), help="Inference engine. Default: auto."),
-    _network("--precision", type=click.Choice(PRECISIONS), help="Numerical precision. int8 is calibrated first."),
+    _network("--precision", type=click.Choice(PRECISIONS), help="Numerical precision."),
 )  # fmt: skip
 flow_options = option_set(
     _flow("--flow", type=click.Choice(list(FLOW_ESTIMATORS)), help="Optical flow estimator. Default: the preset's."),

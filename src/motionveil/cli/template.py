@@ -65,10 +65,10 @@ def _user_library() -> TemplateLibrary:
     return TemplateLibrary.load(path) if path.exists() else TemplateLibrary()
 
 
-def _extractor(options: dict[str, Any], frames: UInt8Array | None) -> FeatureExtractor:
-    """The extractor of `feature_options`, by default at full resolution. frames: for --precision int8."""
+def _extractor(options: dict[str, Any]) -> FeatureExtractor:
+    """The extractor of `feature_options`, by default at full resolution."""
     full = get_preset("secure").with_features("parts", short_side=768, levels=3)
-    return Networks(preset_of(options, full)).extractor(still=True, frames=frames)
+    return Networks(preset_of(options, full)).extractor(still=True)
 
 
 def _check_absent(path: Path, overwrite: bool) -> None:
@@ -109,7 +109,7 @@ def add(name: str, image: Path | None, descriptor: Path | None, overwrite: bool,
     of_object = str(options["features"]).startswith("dinov2")
     if not of_object and (len(points) > 1 or not_points):
         raise OptionError("omit --features: with others than DINOv2, a template has one --point and no --not-point")
-    extractor = _extractor(options, None if picture is None else picture[None])
+    extractor = _extractor(options)
     known = default_library().made_with(extractor.fingerprint)
     if name in known and not overwrite:
         raise TemplateError(
@@ -173,7 +173,7 @@ def find(names: tuple[str, ...], image: Path, output: Path, overwrite: bool, **o
     """
     _check_absent(output, overwrite)
     frames, library = first_frames(str(image), Window()), default_library()
-    extractor = _extractor(options, frames)
+    extractor = _extractor(options)
     if extractor.fingerprint == PartsEncoder().fingerprint:
         raise OptionError("choose the features to create templates for, such as: --features dino_vits8")
     known = library.made_with(extractor.fingerprint)
@@ -213,7 +213,7 @@ def show(name: str, image: Path, time: float, output: Path | None, overwrite: bo
     _check_absent(output, overwrite)
     picture = read_picture(image, time=time)
     objects = [] if any(options.values()) else default_library().objects(default_library().names([name]))
-    extractor = ViTEncoder.of(objects[0].fingerprint) if objects else _extractor(options, picture[None])
+    extractor = ViTEncoder.of(objects[0].fingerprint) if objects else _extractor(options)
     best = saliency_maps(picture, choose_templates([name], extractor).templates, extractor).max(axis=0)
     row, column = np.unravel_index(int(best.argmax()), best.shape)
     shown = drawing.mark_point(drawing.overlay(picture, best, begin=background(best)), Point(float(column), float(row)))

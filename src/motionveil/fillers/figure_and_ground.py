@@ -10,7 +10,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Clip, DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
+from .._core.types import Clip, DeviceFrames, DeviceImage, Float32Array, UInt8Array
 from ..flow import camera_motion
 from ..noise import NoiseField, NoiseStatistics, default_grain, hidden_motion, with_stiff_heads
 from ..noise.region import heads_in
@@ -85,28 +85,26 @@ class _Scene:
 
     def __init__(self, settings: FigureAndGround, first: Clip) -> None:
         self._settings = settings
-        self._device = ops.device_of(first.frames)
         height, width = self._size = first.frames.shape[1], first.frames.shape[2]
         generator = np.random.default_rng(settings.seed)
         usual = default_grain(height, width)
-        noise = partial(NoiseField, height, width, palette="calm", generator=generator, device=self._device)
+        noise = partial(NoiseField, height, width, palette="calm", generator=generator)
         self._figure = noise(grain=settings.grain or max(4.0, _GRAIN * usual), statistics=_FIGURE)
         self._ground = noise(grain=_GROUND_GRAIN * usual, statistics=_GROUND)
         self._resting, self._head = (
-            ops.to_device(ops.as_uint8(np.full((height, width, 3), colour, np.float32) * 255), self._device)
-            for colour in (_RESTING, _HEAD)
+            ops.as_uint8(np.full((height, width, 3), colour, np.float32) * 255) for colour in (_RESTING, _HEAD)
         )
         self._ground_image: DeviceImage | None = None
-        self._light: DeviceFloats | None = None
+        self._light: Float32Array | None = None
         self._last_pts: Fraction | None = None
 
     def draw(
-        self, opacity: DeviceFloats, what: UInt8Array | None, flow: DeviceFloats | None, pts: Fraction
+        self, opacity: Float32Array, what: UInt8Array | None, flow: Float32Array | None, pts: Fraction
     ) -> DeviceImage:
         """The next frame, (H, W, 3). opacity: (H, W). what, flow: see `Clip`. pts: in seconds."""
         side, heads = min(self._size), heads_in(what)
         if what is not None:
-            opacity = ops.to_device(ops.resize_map((what > 0).astype(np.float32), self._size), self._device)
+            opacity = ops.resize_map((what > 0).astype(np.float32), self._size)
         # Binarise the figures: confidence values would leak information about the original.
         shape = ops.smooth(ops.as_float32(opacity >= 0.5), _OUTLINE * side)
         shape = ops.smooth(ops.as_float32(shape >= 0.5), max(0.7, _EDGE * side / 480))
@@ -126,21 +124,21 @@ class _Scene:
                 self._light = self._lighting(own, camera, seconds)
         if self._settings.light:
             resting: DeviceImage = self._resting
-            strength = ops.zeros(self._size, device=self._device) + _AT_REST
+            strength = ops.zeros(self._size) + _AT_REST
             if heads is not None:
                 of_heads = ops.smooth(ops.resize_map(heads, self._size), _OUTLINE * side)
-                resting = ops.blend(resting, self._head, ops.to_device(of_heads, self._device))
+                resting = ops.blend(resting, self._head, of_heads)
             if self._light is not None:
                 strength = ops.resize_map(_AT_REST + (1 - _AT_REST) * ops.smooth(self._light, 1.0), self._size)
             noise = ops.blend(resting, noise, strength)
         assert self._ground_image is not None
         return ops.blend(self._ground_image, noise, shape)
 
-    def _lighting(self, own: DeviceFloats, camera: DeviceFloats | None, seconds: float) -> DeviceFloats:
+    def _lighting(self, own: Float32Array, camera: Float32Array | None, seconds: float) -> Float32Array:
         """Brightness from motion, (h, w) in [0, 1]: rises at once, and then decays while it moves with the flow."""
         step = own if camera is None else own - camera
         speed = (step * step).sum(-1) ** 0.5 / (min(own.shape[0], own.shape[1]) * max(seconds, 1e-3))
-        now: DeviceFloats = speed / (speed + _FAST / 2)
+        now: Float32Array = speed / (speed + _FAST / 2)
         if self._light is None or self._light.shape != now.shape:
             return now
         fading: float = 0.5 ** (seconds / _AFTERGLOW)

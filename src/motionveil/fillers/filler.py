@@ -44,7 +44,7 @@ def _filled(clip: Clip, fill: Callable[[UInt8Array, Float32Array], UInt8Array]) 
     assert clip.opacity is not None
     frames = zip(clip.frames, clip.opacity, strict=True)
     filled = [fill(ops.to_host(frame), ops.to_host(opacity)) for frame, opacity in frames]
-    return ops.to_device(ops.stack(filled), ops.device_of(clip.frames))
+    return ops.stack(filled)
 
 
 @dataclass(kw_only=True, eq=False)
@@ -73,7 +73,7 @@ class SolidColour(Filler):
     def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFrames]:
         """Frames of that colour."""
         for clip in clips:
-            yield ops.to_device(np.full(tuple(clip.frames.shape), self.colour, np.uint8), ops.device_of(clip.frames))
+            yield np.full(tuple(clip.frames.shape), self.colour, np.uint8)
 
 
 def _parse(colour: Any) -> tuple[int, int, int]:

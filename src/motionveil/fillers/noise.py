@@ -64,7 +64,6 @@ class MotionNoise(Filler):
                 statistics=statistics_of(self.statistics),
                 palette=self.palette,
                 generator=np.random.default_rng(self.seed),
-                device=ops.device_of(clip.frames),
                 planar=ops.weights_of(clip.frames),
             )
             flows, whats = clip.flow_to_previous or unknown, clip.what or unknown
@@ -119,7 +118,7 @@ class IidNoise(Filler):
     def _draw(self, clip: Clip, generator: np.random.Generator) -> DeviceImage:
         statistics = statistics_of(self.statistics)
         picture = draw_noise(*clip.frames.shape[1:3], grain=self.grain, statistics=statistics, generator=generator)
-        return ops.to_device(picture, ops.device_of(clip.frames))
+        return picture
 
 
 class StaticNoise(IidNoise):

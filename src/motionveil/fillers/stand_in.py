@@ -66,7 +66,7 @@ class StandIn(Filler):
                 picture = plate(image, hidden, camera, cut=flow is None, forget=labels == Part.SIGN)
                 picture = _with_figures(picture, labels, people, outfits)
                 pictures.append(ops.resize_image(picture, (frame.shape[0], frame.shape[1])))
-            yield ops.to_device(ops.stack(pictures), ops.device_of(clip.frames))
+            yield ops.stack(pictures)
 
     def _outfits(self) -> list[Outfit]:
         generator = np.random.default_rng(self.seed)

@@ -12,7 +12,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Clip, DeviceFloats, DeviceImage, Float32Array, UInt8Array
+from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
 
 _SIGNATURE_SIZE = (36, 48)
 _BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
@@ -32,7 +32,7 @@ class FlowEstimator(Protocol):
         """Preprocess a frame (H, W, 3) uint8 RGB. The result is opaque and must not be modified."""
         ...
 
-    def between(self, source: Any, target: Any) -> DeviceFloats:
+    def between(self, source: Any, target: Any) -> Float32Array:
         """Estimate flow from one prepared frame to another of the same size.
 
         Returns:
@@ -41,7 +41,7 @@ class FlowEstimator(Protocol):
         """
         ...
 
-    def __call__(self, source: DeviceImage, target: DeviceImage) -> DeviceFloats:
+    def __call__(self, source: DeviceImage, target: DeviceImage) -> Float32Array:
         """Estimate flow from `source` to `target`, both (H, W, 3) uint8 RGB. Returns the same as `between`.
 
         Raises:
@@ -52,7 +52,7 @@ class FlowEstimator(Protocol):
         return self.between(self.prepare(source), self.prepare(target))
 
 
-def _signature(frame: DeviceImage) -> DeviceFloats:
+def _signature(frame: DeviceImage) -> Float32Array:
     """A small, smoothed luma image to compare whole frames, (36, 48) float32."""
     return ops.smooth(ops.as_float32(ops.resize_grey(frame, _SIGNATURE_SIZE)), 1.0)
 
@@ -91,13 +91,12 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
         if clip.flow_to_previous is not None:
             yield clip
             continue
-        flows: list[DeviceFloats | None] = []
-        # Cuts are detected on the host; only the small images of a clip are transferred, all at once.
+        flows: list[Float32Array | None] = []
         signatures = ops.to_host(ops.stack([_signature(frame) for frame in clip.frames]))
         for frame, now in zip(clip.frames, signatures, strict=True):
             if before is not None and now.std() < _BLANK:
                 # Blank frames and flashes do not start a scene; their flow is zero.
-                flows.append(ops.zeros((1, 1, 2), device=ops.device_of(frame)))
+                flows.append(ops.zeros((1, 1, 2)))
                 continue
             prepared = estimator.prepare(frame)
             is_first = before is None or _is_cut(before, now)
@@ -106,7 +105,7 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
         yield replace(clip, flow_to_previous=tuple(flows))
 
 
-def camera_motion(flow: ops.Floats, hidden: DeviceFloats) -> ops.Floats | None:
+def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | None:
     """Fit a similarity transform (translation, rotation, scale) to the background flow.
 
     Least squares, reweighted by how well each point fits, so that independently moving objects do not count. Parallax
@@ -138,7 +137,7 @@ def camera_motion(flow: ops.Floats, hidden: DeviceFloats) -> ops.Floats | None:
     motion = np.asarray(shift + factor * grid, np.complex64)
     if np.abs(fitted := motion[..., None].view(np.float32)).max() < _AT_REST:
         return None
-    return ops.beside(fitted, flow)
+    return fitted
 
 
 _PRESETS = {
@@ -158,11 +157,10 @@ class PreparedFrame(NamedTuple):
     picture: UInt8Array  # (h, w) luma, at least 16 pixels along each side
     certainty: Float32Array  # (h / 2, w / 2), rounded up, in [0, 1): how well texture determines the motion
     size: tuple[int, int]  # (height, width) of the frame within the image; the rest is padding
-    device: ops.Device  # the frame's device; the search itself runs on the CPU
 
 
 def _small_grey(frame: DeviceImage, short_side: int) -> UInt8Array:
-    """The luma (h, w) of a frame, downsampled to about this short side by an integer factor; on the CPU."""
+    """The luma (h, w) of a frame, downsampled to about this short side by an integer factor."""
     height, width = frame.shape[:2]
     factor = max(1, round(min(height, width) / short_side))
     return ops.to_host(ops.resize_grey(frame, (max(1, height // factor), max(1, width // factor))))
@@ -209,9 +207,9 @@ class DISFlow(FlowEstimator):
             small = cast(UInt8Array, cv2.GaussianBlur(small, (0, 0), self.smoothing))
         if min(height, width) < _MIN_SIDE:  # the result is cropped
             small = np.pad(small, [(0, max(0, _MIN_SIDE - length)) for length in small.shape], mode="edge")
-        return PreparedFrame(small, _certainty(small), (height, width), ops.device_of(frame))
+        return PreparedFrame(small, _certainty(small), (height, width))
 
-    def between(self, source: PreparedFrame, target: PreparedFrame) -> DeviceFloats:
+    def between(self, source: PreparedFrame, target: PreparedFrame) -> Float32Array:
         """Flow (h, w, 2) at half the resolution of the downsampled frames, in pixels of its own grid."""
         # OpenCV's object holds buffers, so each call takes an idle one: several videos may share one estimator.
         try:
@@ -229,7 +227,7 @@ class DISFlow(FlowEstimator):
         if self.reach:
             flow = _filled_in(flow, source.certainty, self.reach * min(flow.shape[:2]))
         height, width = (-(-length // 2) for length in source.size)
-        return ops.to_device(np.ascontiguousarray(flow[:height, :width], np.float32), source.device)
+        return np.ascontiguousarray(flow[:height, :width], np.float32)
 
 
 def _certainty(picture: UInt8Array) -> Float32Array:
@@ -280,12 +278,12 @@ class FarnebackFlow(FlowEstimator):
     levels: int = 4
     iterations: int = 2
 
-    def prepare(self, frame: DeviceImage) -> tuple[UInt8Array, ops.Device]:
-        """The luma (h, w) of the downsampled frame, and the frame's device; estimation itself runs on the CPU."""
-        return _small_grey(frame, self.short_side), ops.device_of(frame)
+    def prepare(self, frame: DeviceImage) -> UInt8Array:
+        """The luma (h, w) of the downsampled frame."""
+        return _small_grey(frame, self.short_side)
 
-    def between(self, source: tuple[UInt8Array, ops.Device], target: tuple[UInt8Array, ops.Device]) -> DeviceFloats:
+    def between(self, source: UInt8Array, target: UInt8Array) -> Float32Array:
         """Flow (h, w, 2) in pixels of the downsampled frames."""
         estimate: Any = cv2.calcOpticalFlowFarneback
-        flow = estimate(source[0], target[0], None, 0.5, self.levels, self.window, self.iterations, 7, 1.5, 0)
-        return ops.to_device(np.ascontiguousarray(flow, np.float32), source[1])
+        flow = estimate(source, target, None, 0.5, self.levels, self.window, self.iterations, 7, 1.5, 0)
+        return np.ascontiguousarray(flow, np.float32)

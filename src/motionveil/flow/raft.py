@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import DeviceFloats, DeviceImage
+from .._core.types import DeviceImage, Float32Array
 from ..networks.engine import InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from ..networks.weights import WEIGHTS, find_weights, weights_sha256
 from .motion import FlowEstimator
@@ -19,7 +19,6 @@ class EncodedFrame(NamedTuple):
 
     features: Any  # see `networks.raft.Features`
     size: tuple[int, int]  # (height, width) in pixels after scaling
-    device: ops.Device  # device of the frame and the resulting flow
 
 
 class RAFTFlow(FlowEstimator):
@@ -55,8 +54,6 @@ class RAFTFlow(FlowEstimator):
     ) -> None:
         if iterations < 1 or not scale > 0:
             raise OptionError(f"RAFT needs at least 1 iteration and a scale above 0, not {iterations} and {scale:g}")
-        if precision == "int8":
-            raise OptionError("RAFT does not support int8; choose auto, bf16, f16 or f32")
         require_torch()
         self.iterations, self.scale = iterations, scale
         # Verify files that are named like published weights.
@@ -74,11 +71,6 @@ class RAFTFlow(FlowEstimator):
         self._encode = step("encode", raft.EncodeStep(self._raft))
         self._update = step("update", self._raft.update_block)
 
-    @property
-    def device(self) -> str:
-        """The torch device on which it runs. Frames are moved there, and the flow back."""
-        return self._update.device
-
     def __repr__(self) -> str:
         return (
             f"RAFTFlow(weights='{self.weights.name} {self._digest[:16]}', iterations={self.iterations}, "
@@ -94,12 +86,12 @@ class RAFTFlow(FlowEstimator):
                 f"RAFT would need {needed / 1e9:.0f} GB for frames of {width}x{height}; "
                 'choose a `scale` of at most 0.5, a smaller `size`, or `flow="dis"`'
             )
-        features = self._encode(ops.to_device(ops.resize_image(frame, (height, width)), self.device)[None])
-        return EncodedFrame(features, (height, width), ops.device_of(frame))
+        features = self._encode(ops.resize_image(frame, (height, width))[None])
+        return EncodedFrame(features, (height, width))
 
-    def between(self, source: EncodedFrame, target: EncodedFrame) -> DeviceFloats:
+    def between(self, source: EncodedFrame, target: EncodedFrame) -> Float32Array:
         """Flow (h, w, 2) in pixels of the resized frames."""
         with require_torch().inference_mode():
             flow = self._raft.estimate(source.features, target.features, source.size, self.iterations, self._update)
-        found: DeviceFloats = flow[0].permute(1, 2, 0).contiguous()
-        return ops.to_device(found, source.device)
+        found: Float32Array = flow[0].permute(1, 2, 0).contiguous()
+        return found

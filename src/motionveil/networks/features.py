@@ -14,7 +14,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError, WeightsError
-from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, Point, UInt8Array
+from .._core.types import DeviceFrames, DeviceImage, Float32Array, Point
 from . import dinov2
 from .engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from .weights import ASSETS, WEIGHTS, find_weights, weights_sha256
@@ -43,7 +43,7 @@ class DescriptorGrid:
         offset: (x, y) centre of the first cell, with pixel centres at integers.
     """
 
-    descriptors: DeviceFloats = field(repr=False)
+    descriptors: Float32Array = field(repr=False)
     stride: Point
     offset: Point
 
@@ -55,7 +55,7 @@ class DescriptorGrid:
         return min(max(row, 0), rows - 1), min(max(column, 0), columns - 1)
 
 
-def _covering(frames: DeviceFrames, descriptors: DeviceFloats) -> DescriptorGrid:
+def _covering(frames: DeviceFrames, descriptors: Float32Array) -> DescriptorGrid:
     """Return a grid of these descriptors whose cells cover the whole frame."""
     stride = Point(frames.shape[2] / descriptors.shape[2], frames.shape[1] / descriptors.shape[1])
     return DescriptorGrid(descriptors, stride, Point((stride.x - 1) / 2, (stride.y - 1) / 2))
@@ -182,20 +182,20 @@ class PartsEncoder:
             short_side = min(round(min(height, width) * PERSON / self.smallest_person), _MAX_DETAIL)
         return self.at(short_side) if short_side > 1.1 * self.short_side else None
 
-    def _run_tiles(self, images: DeviceFrames) -> tuple[DeviceFloats, DeviceFloats]:
+    def _run_tiles(self, images: DeviceFrames) -> tuple[Float32Array, Float32Array]:
         """Like `_run`, but large images are split, which bounds the memory."""
         parts = [*tiles((0, images.shape[1] // MULTIPLE, 0, images.shape[2] // MULTIPLE))]
         if len(parts) == 1:
             return self._run(images)
-        shape, device = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE), ops.device_of(images)
-        descriptors, certainty = ops.zeros((*shape, self.channels), device=device), ops.zeros(shape, device=device)
+        shape = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE)
+        descriptors, certainty = ops.zeros((*shape, self.channels)), ops.zeros(shape)
         for tile, padded in parts:
             results = self._run(images[index_of(padded, MULTIPLE)])
             for whole, result in zip((descriptors, certainty), results, strict=True):
                 whole[index_of(tile, MULTIPLE // _STRIDE)] = result[index_of(tile, MULTIPLE // _STRIDE, padded)]
         return descriptors, certainty
 
-    def _run(self, images: DeviceFrames) -> tuple[DeviceFloats, DeviceFloats]:
+    def _run(self, images: DeviceFrames) -> tuple[Float32Array, Float32Array]:
         """Descriptors (T, h, w, 64), and their maximum cosine with the built-in templates, (T, h, w)."""
         descriptors, certainty = self.network(images)[:2]
         if self.mirrored:
@@ -205,7 +205,7 @@ class PartsEncoder:
         return descriptors, certainty
 
 
-def confirmed(coarse: ops.Floats, fine: ops.Floats) -> ops.Floats:
+def confirmed(coarse: Float32Array, fine: Float32Array) -> Float32Array:
     """Reject detections of a coarse pyramid level that the finer level does not confirm.
 
     Coarse levels mistake walls and streets for close-ups of bodies. The finer level detects at least parts of a real
@@ -223,7 +223,7 @@ def confirmed(coarse: ops.Floats, fine: ops.Floats) -> ops.Floats:
     num_confirmed = np.bincount(cells, (ops.to_host(fine) >= _FINE).ravel(), count + 1)
     keep = num_confirmed >= _CONFIRMED * np.bincount(cells, minlength=count + 1)
     keep[0] = False
-    kept = ops.to_device(keep[numbers].astype(np.float32), ops.device_of(coarse))
+    kept = keep[numbers].astype(np.float32)
     return coarse * kept + (kept - 1)
 
 
@@ -246,7 +246,7 @@ class SignsEncoder:
         height, width = frames.shape[1:3]
         scale = min(1.0, _SIGNS_LARGEST / min(height, width), 4 * _SIGNS_LARGEST / max(height, width))
 
-        def run(scale: float) -> DeviceFloats:
+        def run(scale: float) -> Float32Array:
             return self.network(_resized(frames, fitting_size(height * scale, width * scale, _SIGNS_MULTIPLE)))[0]
 
         descriptors = run(scale)
@@ -263,7 +263,7 @@ class SignsEncoder:
         return _covering(frames, descriptors)
 
 
-def _merge_plates(descriptors: DeviceFloats) -> None:
+def _merge_plates(descriptors: Float32Array) -> None:
     """Relabel each connected piece of text as a number plate if any of its cells may be one. Changes `descriptors`.
 
     Grey plates on cars of the same colour are often classified as words, but rarely over their whole length.
@@ -273,7 +273,7 @@ def _merge_plates(descriptors: DeviceFloats) -> None:
     is_plate = np.isin(numbers, numbers[plate >= _PLATE]) & (numbers > 0)
     if is_plate.any():
         descriptors[..., 1][is_plate] = 0
-        descriptors[..., 2][is_plate] = ops.to_device(np.sqrt(text[is_plate].clip(0, 1)), ops.device_of(descriptors))
+        descriptors[..., 2][is_plate] = np.sqrt(text[is_plate].clip(0, 1))
 
 
 BACKBONES = {
@@ -311,7 +311,6 @@ class ViTEncoder:
         placement: ``frame`` spreads the cells over the whole frame, as in the published code; ``patches`` puts each
             cell at the centre of its patch. They differ by up to half a patch near the border.
         engine: Passed to `engine.load_network`, along with `precision` and `threads`.
-        examples: Frames (T, H, W, 3) to calibrate precision='int8' on.
 
     Raises:
         OptionError: For an unknown backbone or invalid settings.
@@ -332,7 +331,6 @@ class ViTEncoder:
         engine: str = "auto",
         precision: str = "auto",
         threads: int | None = None,
-        examples: UInt8Array | None = None,
     ) -> None:
         if backbone not in BACKBONES:
             raise OptionError(f"unknown backbone {backbone!r}; choose from {', '.join(BACKBONES)}")
@@ -340,7 +338,7 @@ class ViTEncoder:
         is_second = backbone.startswith("dinov2")
         self.facet = facet or ("token" if is_second else "key")
         self.short_side = (448 if is_second else 224) if short_side is None else short_side
-        runs_embedded = engine in ("auto", "openvino") and precision != "int8" and stride in (None, dinov2.PATCH)
+        runs_embedded = engine in ("auto", "openvino") and stride in (None, dinov2.PATCH)
         if runs_embedded and (backbone, weights, self.facet, bins) == (dinov2.NAME, None, "token", False):
             self.layer = dinov2.BLOCKS - 1 if layer is None else layer
             self.patch, self.stride, self.channels = dinov2.PATCH, dinov2.PATCH, BACKBONES[backbone][1]
@@ -348,13 +346,8 @@ class ViTEncoder:
             digest = str(WEIGHTS[backbone].sha256)  # descriptors of the embedded copy match those of the original
         else:
             path = find_weights(backbone, weights)
-            calibration = (
-                None if examples is None else lambda shapes: [_resized(examples, shapes[0], ops.resize_lanczos)]
-            )
             source, digest = self._source(path, layer, stride), weights_sha256(path)
-            self.network = load_network(
-                source, engine=engine, precision=precision, threads=threads, examples=calibration
-            )
+            self.network = load_network(source, engine=engine, precision=precision, threads=threads)
         if self.short_side < self.patch:
             raise OptionError(
                 f"a short side of {self.short_side} pixels is smaller than one patch ({self.patch}); choose a "
@@ -395,7 +388,7 @@ class ViTEncoder:
             return vit.DescriptorTransformer(state, size=shapes[0][:2], mean=mean, std=std, **settings)
 
         digest = f"{weights_sha256(path)}:{self._details}:{mean}:{std}"
-        return ModuleSource(backbone, digest, "motionveil.networks.vit", build, lambda module: module.normalised())
+        return ModuleSource(backbone, digest, "motionveil.networks.vit", build)
 
     @classmethod
     def of(cls, fingerprint: str, *, threads: int | None = None) -> ViTEncoder:
@@ -426,11 +419,6 @@ class ViTEncoder:
             f"short_side={self.short_side}, bins={self.bins}, placement={self.placement!r}, "
             f"engine={self.network.engine!r})"
         )
-
-    @property
-    def device(self) -> str:
-        """Where the network runs, as a torch device name; descriptors are returned on the frames' device."""
-        return self.network.device
 
     def input_size(self, height: int, width: int) -> tuple[int, int]:
         """(height, width) of the network's input: the configured short side, the other rounded down.

@@ -8,7 +8,7 @@ from collections import OrderedDict
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import isqrt, sqrt
-from typing import Any, Literal, Self, get_args
+from typing import Literal, Self, get_args
 
 import torch
 from torch import Tensor, nn
@@ -206,12 +206,6 @@ class DescriptorTransformer(nn.Module):
             known = "ViT-S or ViT-B, DINO or DINOv2"
             raise WeightsError(f"the weights are not those of a supported ViT ({known})") from error
         self.requires_grad_(False).eval()
-
-    def normalised(self) -> list[tuple[nn.Module, nn.Module]]:
-        """Pair each normalisation layer with the single linear layer that it feeds."""
-        blocks: Any = self.blocks
-        pairs = [pair for block in blocks for pair in ((block.norm1, block.attn.qkv), (block.norm2, block.mlp.fc1))]
-        return pairs if isinstance(self.facet, nn.Identity) else [*pairs, (self.norm, self.facet)]
 
     def describe(self, images: Tensor) -> Tensor:
         """Descriptors (N, h, w, D) of normalised images (N, 3, H, W), not scaled to unit length."""

@@ -6,7 +6,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import DeviceFloats, DeviceImage
+from .._core.types import DeviceImage, Float32Array
 from .colours import PALETTES, WIDE, NoiseStatistics, Palette, table_of
 from .image import NoiseImage
 from .particles import ParticleField
@@ -36,7 +36,6 @@ class NoiseField:
         statistics: Each channel lies within mean ± deviation.
         palette: Colours of particles, see `PALETTES`; noise images always use all colours.
         generator: Random generator; None for one seeded from the operating system's entropy.
-        device: Where the flow is, see `ops.Device`. Noise of one seed is the same on all devices except for rounding.
         planar: Return noise of particles as `ops.Planar` with these weights; None for RGB.
 
     Raises:
@@ -53,7 +52,6 @@ class NoiseField:
         statistics: NoiseStatistics = WIDE,
         palette: Palette = "slate",
         generator: np.random.Generator | None = None,
-        device: ops.Device = None,
         planar: ops.Weights | None = None,
     ) -> None:
         if transport not in get_args(Transport):
@@ -67,27 +65,25 @@ class NoiseField:
         self.image: NoiseImage | None = None
         if transport != "particles" or grain < _MIN_PARTICLE_GRAIN:
             first_frame = transport == "first_frame"
-            self.image = NoiseImage((height, width), grain, statistics, generator, device, first_frame=first_frame)
+            self.image = NoiseImage((height, width), grain, statistics, generator, first_frame=first_frame)
             return
         sigma = _BLOB * grain
         self._factor = max(1, round(sigma / 2))  # a blob about two pixels wide can be interpolated smoothly
         fields = np.array(PALETTES[palette].fields, np.float32)
         colours = fields / np.sqrt((fields**2).sum(0))
         size = (-(-height // self._factor), -(-width // self._factor))
-        self._particles = ParticleField(size, sigma / self._factor, colours, generator, device)
+        self._particles = ParticleField(size, sigma / self._factor, colours, generator)
         table = table_of(PALETTES[palette])
-        self._table = None if table is None else ops.to_device(table, device)
-        self._middle, self._half = (
-            ops.to_device(255 * np.array(each, np.float32), device) for each in (statistics.mean, statistics.std)
-        )
-        blank = ops.resize_image(self._coloured(ops.zeros((1, 1, 1), device=device)), (height, width))
+        self._table = None if table is None else table
+        self._middle, self._half = (255 * np.array(each, np.float32) for each in (statistics.mean, statistics.std))
+        blank = ops.resize_image(self._coloured(ops.zeros((1, 1, 1))), (height, width))
         self._blank: DeviceImage = blank if planar is None else ops.as_planar(blank, planar)
 
     def advance(
         self,
-        flow_to_previous: DeviceFloats | None,
-        opacity: DeviceFloats | None = None,
-        light: DeviceFloats | None = None,
+        flow_to_previous: Float32Array | None,
+        opacity: Float32Array | None = None,
+        light: Float32Array | None = None,
     ) -> DeviceImage:
         """The noise of the next frame, (H, W, 3) uint8.
 
@@ -102,14 +98,14 @@ class NoiseField:
         if not values.shape[0]:
             return self._blank
         # Map the normal distribution to a nearly uniform one.
-        level: DeviceFloats = values / (values * values + np.float32(np.pi / 2)) ** 0.5
+        level: Float32Array = values / (values * values + np.float32(np.pi / 2)) ** 0.5
         if light is not None:
             lit = ops.resize_map(light, self._particles.size)[rows, columns, None]
             level = np.float32(_TEXTURE) * level + np.float32(_LIGHT) * lit
         top, left = rows.start * self._factor, columns.start * self._factor
         return ops.enlarge(self._blank, self._coloured(level), self._factor, top, left)
 
-    def _coloured(self, level: DeviceFloats) -> DeviceImage:
+    def _coloured(self, level: Float32Array) -> DeviceImage:
         """Map a field (h, w, C) in [-1, 1] to colours (h, w, 3)."""
         shown = ops.as_uint8(self._middle + self._half * level)
         return shown if self._table is None else ops.recoloured(shown, self._table)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import DeviceFloats, DeviceImage, Float32Array, UInt8Array
+from .._core.types import DeviceImage, Float32Array, UInt8Array
 from .colours import WIDE, NoiseStatistics
 
 
@@ -67,7 +67,6 @@ class NoiseImage:
         grain: float,
         statistics: NoiseStatistics,
         generator: np.random.Generator,
-        device: ops.Device,
         *,
         first_frame: bool,
     ) -> None:
@@ -78,16 +77,16 @@ class NoiseImage:
             self.factor *= 2
         self.size = (-(-frame_size[0] // self.factor), -(-frame_size[1] // self.factor))
         image = draw_noise(*self.size, grain=max(1.0, grain / self.factor), statistics=statistics, generator=generator)
-        self.image = ops.to_device(image, device)
+        self.image = image
         self.nearest = grain <= 1
         self.mean = 255 * float(np.mean(statistics.mean))
         # Displacements are smoother still, so half of that resolution is sufficient.
         step = 2 if self.factor > 1 else 1
         self._coarse_size = (-(-self.size[0] // step), -(-self.size[1] // step))
-        self.transport = None if first_frame else AccumulatedTransport(self._coarse_size, generator, device)
-        self._grid = ops.pixel_grid(*self.size, device=device)
+        self.transport = None if first_frame else AccumulatedTransport(self._coarse_size, generator)
+        self._grid = ops.pixel_grid(*self.size)
 
-    def advance(self, flow_to_previous: DeviceFloats | None) -> DeviceImage:
+    def advance(self, flow_to_previous: Float32Array | None) -> DeviceImage:
         """The noise of the next frame, (H, W, 3) uint8."""
         if self.transport is not None:
             layers = self.transport.advance(flow_to_previous)
@@ -101,7 +100,7 @@ class NoiseImage:
             noise = ops.mix(noise, first, others[0], second, (1 - first - second) * self.mean)
         return ops.resize_image(noise, self.frame_size)
 
-    def _sample(self, displacement: DeviceFloats) -> DeviceImage:
+    def _sample(self, displacement: Float32Array) -> DeviceImage:
         """Sample the noise image at displaced pixels."""
         points = self._grid + ops.resize_flow(displacement, self.size)
         # The image is periodic: keep coordinates small, where sampling is exact.
@@ -113,7 +112,7 @@ class NoiseImage:
 class Layer(NamedTuple):
     """One sample of the noise image. A frame blends one or two layers."""
 
-    displacement: DeviceFloats  # (h, w, 2), from each pixel to its sampling position
+    displacement: Float32Array  # (h, w, 2), from each pixel to its sampling position
     weight: float = 1.0  # the squared weights of a frame's layers sum to 1, which preserves contrast
 
 
@@ -133,13 +132,13 @@ class AccumulatedTransport:
     frame, and are rare; regenerating single pixels would destroy the motion.
     """
 
-    def __init__(self, size: tuple[int, int], generator: np.random.Generator, device: ops.Device = None) -> None:
-        self.size, self.device, self.generator = size, device, generator
-        self.displacement = ops.zeros((*size, 2), device=device)
-        self.next_displacement: DeviceFloats | None = None
+    def __init__(self, size: tuple[int, int], generator: np.random.Generator) -> None:
+        self.size, self.generator = size, generator
+        self.displacement = ops.zeros((*size, 2))
+        self.next_displacement: Float32Array | None = None
         self.age = 0
 
-    def advance(self, flow_to_previous: DeviceFloats | None) -> list[Layer]:
+    def advance(self, flow_to_previous: Float32Array | None) -> list[Layer]:
         """The layers of the next frame: one, or two during a cross-fade."""
         if flow_to_previous is None:
             # A new scene shares no motion with the last one, so it starts at another position of the noise.
@@ -161,12 +160,12 @@ class AccumulatedTransport:
         angle = np.pi / 2 * self.age / (_FADE + 1)
         return [Layer(self.displacement, float(np.cos(angle))), Layer(self.next_displacement, float(np.sin(angle)))]
 
-    def _random_offset(self) -> DeviceFloats:
+    def _random_offset(self) -> Float32Array:
         """Displacements (h, w, 2) to one random position of the noise."""
         offset = np.asarray(self.generator.random(2) * self.size[::-1], np.float32)
-        return ops.zeros((*self.size, 2), device=self.device) + ops.to_device(offset, self.device)
+        return ops.zeros((*self.size, 2)) + offset
 
-    def _propagate(self, displacement: DeviceFloats, flow: DeviceFloats) -> tuple[DeviceFloats, float]:
+    def _propagate(self, displacement: Float32Array, flow: Float32Array) -> tuple[Float32Array, float]:
         """Displacements moved with the flow and relaxed, and the fraction of the frame that was distorted."""
         propagated = ops.warp(displacement, flow) + flow
         largest, smallest = stretch(propagated[::_COARSE, ::_COARSE], float(_COARSE))
@@ -178,13 +177,13 @@ class AccumulatedTransport:
         return propagated, distorted
 
 
-def stretch(displacement: DeviceFloats, spacing: float) -> tuple[DeviceFloats, DeviceFloats]:
+def stretch(displacement: Float32Array, spacing: float) -> tuple[Float32Array, Float32Array]:
     """The largest and smallest singular values of the Jacobian of p + d(p), (h, w) each.
 
     Noise is compressed above 1 and stretched below. spacing: distance between samples of the displacement in pixels.
     """
     # The displacement is extrapolated as constant beyond the border.
-    dx, dy = (ops.zeros(displacement.shape, device=ops.device_of(displacement)) for _ in range(2))
+    dx, dy = (ops.zeros(displacement.shape) for _ in range(2))
     dx[:, :-1] = (displacement[:, 1:] - displacement[:, :-1]) / spacing
     dy[:-1] = (displacement[1:] - displacement[:-1]) / spacing
     a, b, c, d = 1 + dx[..., 0], dy[..., 0], dx[..., 1], 1 + dy[..., 1]

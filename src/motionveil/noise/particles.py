@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from .. import ops
-from .._core.types import DeviceFloats, Float32Array
+from .._core.types import Float32Array
 
 # Lengths are relative to the standard deviation of a blob, densities to the initial one.
 _SPACING = 1.0  # distance between particles
@@ -33,10 +33,14 @@ class ParticleField:
     """
 
     def __init__(
-        self, size: ops.Size, sigma: float, colours: Float32Array, generator: np.random.Generator, device: ops.Device
+        self,
+        size: ops.Size,
+        sigma: float,
+        colours: Float32Array,
+        generator: np.random.Generator,
     ) -> None:
         self.size, self.sigma, self.colours = size, sigma, colours
-        self.generator, self.device = generator, device
+        self.generator = generator
         self.spacing = _SPACING * sigma
         self.border = int(np.ceil((_REACH + 0.5) * sigma))
         self.particles: Particles | None = None
@@ -54,8 +58,8 @@ class ParticleField:
         self._is_inner = np.pad(np.ones((size[0] + 2, size[1] + 2), bool), self.border - 1)
 
     def advance(
-        self, flow_to_previous: DeviceFloats | None, opacity: DeviceFloats | None = None
-    ) -> tuple[DeviceFloats, tuple[slice, slice]]:
+        self, flow_to_previous: Float32Array | None, opacity: Float32Array | None = None
+    ) -> tuple[Float32Array, tuple[slice, slice]]:
         """The field of the next frame, (r, c, C), standard normal, and the rows and columns of the grid that it covers.
 
         flow_to_previous: None after a cut. opacity: (H, W), where the field is visible; None for everywhere.
@@ -180,15 +184,15 @@ class ParticleField:
         planes = [np.bincount(index, shares * np.tile(channel, 4), height * width) for channel in values.T]
         return np.stack(planes, -1).astype(np.float32).reshape(height, width, -1)
 
-    def _draw(self, particles: Particles, part: tuple[slice, slice]) -> DeviceFloats:
+    def _draw(self, particles: Particles, part: tuple[slice, slice]) -> Float32Array:
         """The field in a part of the grid."""
         weight = particles["weight"][:, None]
         rows, columns = part
         wide = np.s_[rows.start : rows.stop + 2 * self.border, columns.start : columns.stop + 2 * self.border]
         spread = self._splat(particles["place"], np.concatenate([particles["value"] * weight, weight**2], 1))[wide]
-        points = ops.to_device(np.ascontiguousarray(spread), self.device)
+        points = np.ascontiguousarray(spread)
         inside = np.s_[self.border : -self.border, self.border : -self.border]
         # The square of a Gaussian is a Gaussian, narrower by the square root of 2.
         field = ops.smooth(points[..., :-1], self.sigma).reshape(*points.shape[:2], -1)[inside]
         power = ops.smooth(points[..., -1], self.sigma / 2**0.5)[inside] / (4 * np.pi * self.sigma**2)
-        return cast(DeviceFloats, field / (power.clip(1e-9) ** 0.5)[..., None])
+        return cast(Float32Array, field / (power.clip(1e-9) ** 0.5)[..., None])

@@ -6,7 +6,7 @@ import numpy as np
 import numpy.typing as npt
 
 from .. import ops
-from .._core.types import DeviceFloats, Float32Array, Part, UInt8Array
+from .._core.types import Float32Array, Part, UInt8Array
 
 _RIM = 0.02  # width of the rim of a region, in which flow is partly that of the background, relative to the short side
 _RIM_WEIGHT = 0.005  # weight of the flow there; above 0 for narrow regions, which consist of a rim only
@@ -23,7 +23,7 @@ _NORMAL_Z = 0.7  # vertical component of surface normals; lower values exaggerat
 _LIGHT = (-0.45, -0.65, 0.61)  # direction of the light: from the top left
 
 
-def hidden_motion(flow: DeviceFloats, opacity: DeviceFloats) -> DeviceFloats:
+def hidden_motion(flow: Float32Array, opacity: Float32Array) -> Float32Array:
     """The flow (h, w, 2) of a hidden region, extrapolated smoothly beyond it, so that noise does not tear there.
 
     opacity: (H, W), where pixels are hidden. The flow within the region is almost unchanged.
@@ -34,7 +34,7 @@ def hidden_motion(flow: DeviceFloats, opacity: DeviceFloats) -> DeviceFloats:
     return _extrapolated(cast(Float32Array, flow * weight[..., None]), weight)
 
 
-def _extrapolated(weighted: DeviceFloats, weight: DeviceFloats) -> DeviceFloats:
+def _extrapolated(weighted: Float32Array, weight: Float32Array) -> Float32Array:
     """Extrapolate values from where their weight is large, by normalised convolution (Knutsson and Westin, CVPR 1993).
 
     weighted: (h, w, C), the values multiplied by their weights. Where these are small, the result is an average over
@@ -42,7 +42,7 @@ def _extrapolated(weighted: DeviceFloats, weight: DeviceFloats) -> DeviceFloats:
     """
     height, width = weight.shape
     if min(height, width) <= 3:
-        around = ops.zeros(weighted.shape, device=ops.device_of(weight)) + weighted.sum((0, 1)) / weight.sum()
+        around = ops.zeros(weighted.shape) + weighted.sum((0, 1)) / weight.sum()
     else:
         half = (-(-height // 2), -(-width // 2))
         wider = _extrapolated(ops.resize_map(weighted, half), ops.resize_map(weight, half))
@@ -50,7 +50,7 @@ def _extrapolated(weighted: DeviceFloats, weight: DeviceFloats) -> DeviceFloats:
     return cast(Float32Array, (weighted + _MIN_SURROUNDINGS * around) / (weight[..., None] + _MIN_SURROUNDINGS))
 
 
-def with_stiff_heads(flow: DeviceFloats, heads: DeviceFloats | None) -> DeviceFloats:
+def with_stiff_heads(flow: Float32Array, heads: Float32Array | None) -> Float32Array:
     """Make the flow of each head rigid.
 
     This removes motion within faces, such as that of lips, from which speech could be read. Around each head, its
@@ -73,7 +73,7 @@ def with_stiff_heads(flow: DeviceFloats, heads: DeviceFloats | None) -> DeviceFl
     down, across = np.nonzero(near)
     rigid = shift[head] + rotation[head, None] * np.stack([-down, across], -1).astype(np.float32)
     result[near] += (1 - distance[near][:, None] / np.float32(_BLEND + 1)) * (rigid - result[near])
-    return ops.beside(result, flow)
+    return result
 
 
 def _core_samples(numbers: ops.Labels, count: int) -> npt.NDArray[np.int64]:
@@ -108,7 +108,7 @@ def _fit_rigid_motion(places: Float32Array, steps: Float32Array) -> tuple[Float3
     return cast(Float32Array, np.concatenate([shift_x, shift_y], 1).astype(np.float32)), rotation[:, 0]
 
 
-def relief(opacity: DeviceFloats, heads: Float32Array | None = None) -> DeviceFloats | None:
+def relief(opacity: Float32Array, heads: Float32Array | None = None) -> Float32Array | None:
     """Shade a hidden region like a soft, matt surface: brightness (h, w) in [-1, 1], None if it has no outline.
 
     This depends only on the outline, which excludes the edge of the frame. The height of the surface is the square root
@@ -128,7 +128,7 @@ def relief(opacity: DeviceFloats, heads: Float32Array | None = None) -> DeviceFl
             height = height + np.float32(_HEAD_HEIGHT) * ops.depth(of_heads) ** 0.5
     down, across = np.gradient(ops.smooth(cast(Float32Array, height), _RELIEF_SIGMA))
     lit = (_NORMAL_Z * _LIGHT[2] - across * _LIGHT[0] - down * _LIGHT[1]) / np.sqrt(across**2 + down**2 + _NORMAL_Z**2)
-    return ops.to_device(np.asarray(2 * lit.clip(0, 1) - 0.9, np.float32), ops.device_of(opacity))
+    return np.asarray(2 * lit.clip(0, 1) - 0.9, np.float32)
 
 
 def heads_in(what: UInt8Array | None) -> Float32Array | None:

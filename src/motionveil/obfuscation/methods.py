@@ -141,7 +141,7 @@ def build_obfuscator(
         flow = DISFlow() if still else networks.flow
     saliency, choice = None, Choice(())
     if wanted.published:
-        extractor = extractor or networks.extractor(still=still, frames=frames)
+        extractor = extractor or networks.extractor(still=still)
         choice = choose_templates(wanted.published, extractor, library=library, frames=frames, strict=settings.strict)
         saliency = TemplateSaliency(extractor, choice.templates, coverage=settings.coverage)
     selection = Selection(

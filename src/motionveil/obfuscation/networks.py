@@ -8,7 +8,6 @@ from functools import cached_property
 
 from .._core.concurrency import share_of_cores
 from .._core.errors import OptionError
-from .._core.types import UInt8Array
 from ..analysis.analyser import Analyser
 from ..analysis.people import PeopleFinder
 from ..analysis.things import ObjectFinder, TemplateFinder, ThingFinder
@@ -18,7 +17,6 @@ from ..networks.features import FEATURE_EXTRACTORS, FeatureExtractor, PartsEncod
 from ..networks.hub_detector import HubDetector
 from ..networks.pose import PoseEstimator
 from ..scene.scene import OBJECT, PERSON
-from ..selective.template_transfer import Frames, frames_for
 from ..selective.templates import Template, check_fingerprints
 from .presets import PRESETS, Preset, get_preset
 from .tables import create
@@ -47,12 +45,11 @@ class Networks:
     def __repr__(self) -> str:
         return f"Networks(preset={self.preset.name!r}, features={self.preset.features!r}, flow={self.preset.flow!r})"
 
-    def extractor(self, *, still: bool = False, frames: Frames | UInt8Array | None = None) -> FeatureExtractor:
+    def extractor(self, *, still: bool = False) -> FeatureExtractor:
         """The preset's feature extractor, for videos or single images.
 
         Args:
             still: For single images.
-            frames: Calibration data for precision='int8'.
 
         Raises:
             OptionError: For an unknown name or option.
@@ -63,10 +60,6 @@ class Networks:
             if settings.features == "parts" and not still:
                 # The other stages of a video run concurrently, on the other half of the cores.
                 options.setdefault("threads", share_of_cores(2))
-            if options.get("precision") == "int8" and settings.features == "parts":
-                raise OptionError("the features parts do not support int8; omit `precision`, or choose other features")
-            if options.get("precision") == "int8" and "examples" not in options:
-                options["examples"] = frames_for("calibrating int8", "choose another `precision`", frames)
             self._extractors[still] = create("features", FEATURE_EXTRACTORS, settings.features, options)
         return self._extractors[still]
 

@@ -1,12 +1,12 @@
-"""Complete methods: the interface, and `Selective`, which replaces regions. Frames stay on one device throughout."""
+"""Complete methods: the interface, and `Selective`, which replaces regions."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import Any, Protocol, TypeVar
+from typing import Protocol, TypeVar
 
 from .. import ops
 from .._core.concurrency import fork
-from .._core.types import Clip, DeviceFloats, DeviceFrames, Region
+from .._core.types import Clip, DeviceFrames, Float32Array, Region
 from ..fillers import Filler
 from ..flow import FlowEstimator, with_motion
 from ..rendering.selection import Selection
@@ -46,7 +46,7 @@ class Explained:
     obfuscated: Clip
 
     @property
-    def opacity(self) -> DeviceFloats:
+    def opacity(self) -> Float32Array:
         """(T, H, W) float32 in [0, 1], how much of each pixel was replaced."""
         assert self.original.opacity is not None
         return self.original.opacity
@@ -110,36 +110,3 @@ class Selective:
             return self.region.covered(clips)
         own, for_region = fork(clips)
         return (replace(clip, opacity=each) for clip, each in zip(own, self.region.stream(for_region), strict=True))
-
-
-def gpu_of(method: Obfuscator) -> ops.Device:
-    """The GPU on which all networks of a method run, for `on_device`; None if any part runs on the CPU.
-
-    Parts without an attribute `device`, such as DIS, run on the CPU, and so do the embedded networks. If these are
-    mixed with parts on a GPU, frames stay in host memory, which avoids moving them back and forth. Methods other than
-    `Selective` require frames in host memory.
-    """
-    if not isinstance(method, Selective):
-        return None
-    region: Any = method.region
-    if isinstance(region, Selection) and (region.scene is not None or region.live is not None):
-        return None
-    region = getattr(region, "saliency", None) or region
-    parts = [method.flow, *([region.extractor] if hasattr(region, "extractor") else ())]
-    devices = {getattr(part, "device", "cpu") for part in parts}
-    return None if len(devices) > 1 or devices == {"cpu"} else devices.pop()
-
-
-def on_device(clips: Iterable[Clip], device: ops.Device) -> Iterator[Clip]:
-    """Move the frames of clips to a device, and drop flow and opacity. With None, clips are not changed."""
-    for clip in clips:
-        yield clip if device is None else _with_frames(clip, ops.to_device(clip.frames, device))
-
-
-def on_host(clip: Clip) -> Clip:
-    """Move the frames of a clip from a GPU to host memory, and drop flow and opacity. Others are not changed."""
-    return clip if ops.device_of(clip.frames) is None else _with_frames(clip, ops.to_host(clip.frames))
-
-
-def _with_frames(clip: Clip, frames: DeviceFrames) -> Clip:
-    return replace(clip, frames=frames, flow_to_previous=None, opacity=None, what=None)

@@ -1,9 +1,7 @@
-"""Array operations with identical semantics on all devices. The only package that distinguishes between devices.
+"""Operations on images, maps and flow.
 
-Arrays are numpy arrays on the CPU and torch tensors on a GPU; a function runs on the device of its first array.
-Frames may also be `Planar`, as videos store them. `DeviceImage`, `DeviceFrames` and `DeviceFloats` are the types of
-values that may be any of these, and `to_host` turns them into numpy arrays. Functions annotated with `Array`, `Image`
-or `Floats` accept all kinds, and return numpy arrays for numpy arrays.
+Frames may be `Planar`, as videos store them. `DeviceImage` and `DeviceFrames` are the types of values that are NumPy
+arrays or planar, and `to_host` turns them into arrays.
 
 Points are (x, y) with pixel centres at integers. Flow is (h, w, 2) float32, x right then y down, in pixels of its own
 grid: point p of the source lies at p + flow[p] in the target.
@@ -22,14 +20,12 @@ import numpy as np
 import numpy.typing as npt
 
 from .._core.errors import OptionError
-from .._core.types import DeviceArray, DeviceFloats, DeviceFrames, DeviceImage, Float32Array, UInt8Array
+from .._core.types import DeviceArray, DeviceFrames, DeviceImage, Float32Array, UInt8Array
 from . import planar
 from .planar import Planar, PlanarFrames, Weights, as_planar, weights_of
 
-Device = str | None  # a torch device name for tensors; None for numpy arrays
 Image = TypeVar("Image", UInt8Array, DeviceImage)
-Floats = TypeVar("Floats", Float32Array, DeviceFloats)
-Array = TypeVar("Array", UInt8Array, Float32Array, DeviceFrames, DeviceFloats, DeviceImage)
+Array = TypeVar("Array", UInt8Array, Float32Array, DeviceFrames, DeviceImage)
 Function = TypeVar("Function", bound=Callable[..., Any])
 Size = tuple[int, int]  # (height, width)
 Mask = npt.NDArray[np.bool_]
@@ -48,83 +44,36 @@ INTERPOLATIONS = {
 _FRACTION = 8  # fractional bits of the fixed-point coordinates in which OpenCV draws
 
 
-def _cuda() -> ModuleType:
-    """Import the functions for tensors on first use: torch is optional, and slow to import."""
-    from . import cuda
-
-    return cuda
-
-
-def _on_all_devices(function: Function) -> Function:
-    """For tensors and planar frames, call the function of the same name in `cuda` or `planar` instead.
-
-    The decorated function therefore gets numpy arrays only: `np.asarray` in its body just narrows the type.
-    """
-    name = function.__name__
-    of_planar = getattr(planar, name, None)
+def _also_planar(function: Function) -> Function:
+    """For planar frames, call the function of the same name in `planar` instead, or convert them."""
+    of_planar = getattr(planar, function.__name__, None)
 
     @wraps(function)
     def call(first: Any, *others: Any, **options: Any) -> Any:
         array = first[0] if isinstance(first, list | tuple) else first
-        if isinstance(array, np.ndarray):
-            return function(first, *others, **options)
         if isinstance(array, Planar | PlanarFrames):
             return of_planar(first, *others, **options) if of_planar else function(array.rgb, *others, **options)
-        return getattr(_cuda(), name)(first, *others, **options)
+        return function(first, *others, **options)
 
     return cast(Function, call)
 
 
-def device_of(array: Any) -> Device:
-    """The device of an array, see `Device`."""
-    return None if isinstance(array, np.ndarray | Planar | PlanarFrames) else str(array.device)
-
-
 @overload
-def to_device(array: DeviceFloats, device: Device) -> DeviceFloats: ...
-@overload
-def to_device(array: DeviceImage, device: Device) -> DeviceFrames: ...
-def to_device(array: DeviceArray[Any], device: Device) -> DeviceArray[Any]:
-    """Move an array to a device, without a copy if it is there already. `Planar` frames are converted to RGB."""
-    if device is None:
-        return to_host(array)
-    return _cuda().to_device(array.rgb if isinstance(array, Planar | PlanarFrames) else array, device)
-
-
-def beside(values: Float32Array, other: Floats) -> Floats:
-    """Move float32 values to the device of another array."""
-    moved: Any = to_device(values, device_of(other))
-    return moved
-
-
-@overload
-def to_host(array: DeviceFloats) -> Float32Array: ...
+def to_host(array: Float32Array) -> Float32Array: ...
 @overload
 def to_host(array: DeviceImage) -> UInt8Array: ...
 def to_host(array: Any) -> npt.NDArray[Any]:
-    """Convert to a numpy array. For a tensor on a GPU, this waits for all previous operations."""
-    if isinstance(array, Planar | PlanarFrames):
-        return array.rgb
-    return array if isinstance(array, np.ndarray) else array.cpu().numpy()
+    """Convert planar frames to RGB. Arrays are returned as they are."""
+    return array.rgb if isinstance(array, Planar | PlanarFrames) else np.asarray(array)
 
 
-@overload
-def zeros(shape: tuple[int, ...]) -> Float32Array: ...
-@overload
-def zeros(shape: tuple[int, ...], *, device: Device) -> DeviceFloats: ...
-def zeros(shape: tuple[int, ...], *, device: Device = None) -> DeviceFloats:
+def zeros(shape: tuple[int, ...]) -> Float32Array:
     """An array of float32 zeros."""
-    return np.zeros(shape, np.float32) if device is None else _cuda().zeros(shape, device)
+    return np.zeros(shape, np.float32)
 
 
-@overload
-def pixel_grid(height: int, width: int) -> Float32Array: ...
-@overload
-def pixel_grid(height: int, width: int, *, device: Device) -> DeviceFloats: ...
-def pixel_grid(height: int, width: int, *, device: Device = None) -> DeviceFloats:
+def pixel_grid(height: int, width: int) -> Float32Array:
     """(height, width, 2) float32: the coordinates (x, y) of each pixel."""
-    if device is not None:
-        return _cuda().pixel_grid(height, width, device)
     grid = np.empty((height, width, 2), np.float32)
     grid[..., 0], grid[..., 1] = np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)[:, None]
     return grid
@@ -152,66 +101,46 @@ def stack(arrays: Sequence[Float32Array]) -> Float32Array: ...
 @overload
 def stack(arrays: Sequence[UInt8Array]) -> UInt8Array: ...
 @overload
-def stack(arrays: Sequence[DeviceFloats]) -> DeviceFloats: ...
-@overload
 def stack(arrays: Sequence[DeviceImage]) -> DeviceFrames: ...
-@_on_all_devices
+@_also_planar
 def stack(arrays: Sequence[Any]) -> DeviceArray[Any]:
     """Stack arrays of one shape along a new first axis; a single one is not copied."""
     return arrays[0][None] if len(arrays) == 1 else np.stack(arrays)
 
 
-@_on_all_devices
 def mirror(frames: Array) -> Array:
     """Mirror (T, h, w, ...) left to right."""
     return cast(Array, np.ascontiguousarray(frames[:, :, ::-1]))
 
 
-@_on_all_devices
-def turn(frames: Array, quarters: int) -> Array:
-    """Rotate (T, h, w, ...) clockwise by quarter turns; negative numbers rotate anticlockwise."""
-    return cast(Array, np.ascontiguousarray(np.rot90(np.asarray(frames), -quarters, (1, 2))))
-
-
-@overload
-def as_float32(values: npt.NDArray[Any]) -> Float32Array: ...
-@overload
-def as_float32(values: DeviceArray[Any]) -> DeviceFloats: ...
-@_on_all_devices
-def as_float32(values: Any) -> DeviceFloats:
+def as_float32(values: Any) -> Float32Array:
     """Convert to float32."""
     return values.astype(np.float32)
 
 
-@overload
-def as_uint8(values: Float32Array) -> UInt8Array: ...
-@overload
-def as_uint8(values: DeviceFloats) -> DeviceImage: ...
-@_on_all_devices
-def as_uint8(values: Any) -> DeviceImage:
+def as_uint8(values: Any) -> UInt8Array:
     """Round and clip to 0–255."""
     return np.clip(values + np.float32(0.5), 0, 255).astype(np.uint8)
 
 
-@_on_all_devices
-def greatest(maps: Sequence[Floats]) -> Floats:
+def greatest(maps: Sequence[Float32Array]) -> Float32Array:
     """Elementwise maximum of several arrays of one shape."""
     return reduce(np.maximum, map(np.asarray, maps))
 
 
-@_on_all_devices
+@_also_planar
 def grey(frame: Image) -> Image:
     """Convert (H, W, 3) RGB to (H, W) luma."""
     return cast(Image, cv2.cvtColor(np.asarray(frame), cv2.COLOR_RGB2GRAY))
 
 
-@_on_all_devices
+@_also_planar
 def recoloured(image: Image, table: Image) -> Image:
     """Map each channel of (H, W, 3) by its column of a table (256, 3)."""
     return cast(Image, cv2.LUT(np.asarray(image), table[None]))
 
 
-@_on_all_devices
+@_also_planar
 def resize_image(image: Image, size: Size) -> Image:
     """Resize (H, W, 3) or (H, W) uint8 to (height, width): area average when shrinking, bilinear otherwise."""
     height, width = size
@@ -239,7 +168,7 @@ def lanczos_weights(length: int, target: int) -> Float32Array:
     return cast(Float32Array, (weights / weights.sum(1, keepdims=True)).astype(np.float32))
 
 
-@_on_all_devices
+@_also_planar
 def resize_lanczos(image: Image, size: Size) -> Image:
     """Resize (H, W, 3) uint8 to (height, width) by Lanczos resampling as in Pillow: rows first, rounded in between."""
     vertical, horizontal = (lanczos_weights(*pair) for pair in zip(image.shape, size, strict=False))
@@ -249,7 +178,7 @@ def resize_lanczos(image: Image, size: Size) -> Image:
     return cast(Image, np.clip(np.floor(down + 0.5), 0, 255).astype(np.uint8))
 
 
-@_on_all_devices
+@_also_planar
 def enlarge(around: Image, small: Image, factor: int, top: int, left: int) -> Image:
     """Upscale an image by an integer factor, and paste it into a copy of `around` (H, W, 3) at this row and column.
 
@@ -262,54 +191,50 @@ def enlarge(around: Image, small: Image, factor: int, top: int, left: int) -> Im
     return enlarged
 
 
-@_on_all_devices
-def resize_map(values: Floats, size: Size) -> Floats:
+def resize_map(values: Float32Array, size: Size) -> Float32Array:
     """Resize (h, w) or (h, w, C) float32 to (height, width), bilinear, with aligned pixel centres."""
     if values.shape[:2] == size:
         return values
-    return cast(Floats, cv2.resize(np.asarray(values), size[::-1], interpolation=cv2.INTER_LINEAR))
+    return cast(Float32Array, cv2.resize(np.asarray(values), size[::-1], interpolation=cv2.INTER_LINEAR))
 
 
-@_on_all_devices
-def resize_flow(flow: Floats, size: Size) -> Floats:
+def resize_flow(flow: Float32Array, size: Size) -> Float32Array:
     """Resample flow to another grid, with x and y scaled separately to pixels of the new grid."""
     height, width = flow.shape[:2]
     if (height, width) == size:
         return flow
     scale = np.full((size[1], 2), (size[1] / width, size[0] / height), np.float32)  # whole rows multiply faster
     method = cv2.INTER_AREA if size[0] < height and size[1] < width else cv2.INTER_LINEAR
-    return cast(Floats, cv2.resize(np.asarray(flow), size[::-1], interpolation=method) * scale)
+    return cast(Float32Array, cv2.resize(np.asarray(flow), size[::-1], interpolation=method) * scale)
 
 
-@_on_all_devices
-def sample(image: Floats, points: DeviceFloats, *, border: Border = "replicate") -> Floats:
+def sample(image: Float32Array, points: Float32Array, *, border: Border = "replicate") -> Float32Array:
     """Sample (h, w) or (h, w, C) float32 at points (H, W, 2), bilinear; exact at integer points."""
     return _remapped(image, points, border, cv2.INTER_LINEAR)
 
 
-@_on_all_devices
-def sample_image(image: Image, points: DeviceFloats, *, border: Border, nearest: bool = False) -> Image:
+@_also_planar
+def sample_image(image: Image, points: Float32Array, *, border: Border, nearest: bool = False) -> Image:
     """Sample (h, w, 3) uint8 at points (H, W, 2), bilinear or nearest neighbour."""
     return _remapped(image, points, border, cv2.INTER_NEAREST if nearest else cv2.INTER_LINEAR)
 
 
-def _remapped(image: Array, points: DeviceFloats, border: Border, method: int) -> Array:
+def _remapped(image: Array, points: Float32Array, border: Border, method: int) -> Array:
     remap: Any = cv2.remap  # OpenCV's type stubs do not allow None for the second map
     return cast(Array, remap(image, points, None, method, borderMode=_BORDERS[border]))
 
 
-def warp(image: Floats, flow: DeviceFloats, *, border: Border = "replicate") -> Floats:
+def warp(image: Float32Array, flow: Float32Array, *, border: Border = "replicate") -> Float32Array:
     """Backward warp: result[p] = image[p + flow[p]]. Zero flow is the identity, bit for bit."""
     height, width = flow.shape[:2]
     if image.shape[:2] != (height, width):
         raise OptionError(f"image {tuple(image.shape[:2])} and flow {(height, width)} must have the same size")
-    return sample(image, pixel_grid(height, width, device=device_of(flow)) + flow, border=border)
+    return sample(image, pixel_grid(height, width) + flow, border=border)
 
 
-@_on_all_devices
-def dilate(values: Floats, radius: float) -> Floats:
+def dilate(values: Float32Array, radius: float) -> Float32Array:
     """Dilate (h, w) by a disc: the maximum within `radius` pixels of each pixel."""
-    return cast(Floats, cv2.dilate(np.asarray(values), _disc(radius))) if radius > 0 else values
+    return cast(Float32Array, cv2.dilate(np.asarray(values), _disc(radius))) if radius > 0 else values
 
 
 @lru_cache(maxsize=64)
@@ -320,23 +245,23 @@ def _disc(radius: float) -> UInt8Array:
     return (x * x + y * y <= max(radius, 1.0) ** 2 + 1e-6).astype(np.uint8)
 
 
-@_on_all_devices
+@_also_planar
 def smooth(values: Array, sigma: float, width: int = 0) -> Array:
     """Gaussian blur with border replication, `sigma` in pixels.
 
-    width: truncate the filter to this odd number of pixels; 0 for as many as it needs. For numpy arrays only.
+    width: truncate the filter to this odd number of pixels; 0 for as many as it needs.
     """
     return cast(Array, cv2.GaussianBlur(np.asarray(values), (width, width), sigma, borderType=cv2.BORDER_REPLICATE))
 
 
-@_on_all_devices
+@_also_planar
 def mix(first: Image, first_weight: float, second: Image, second_weight: float, offset: float) -> Image:
     """first * first_weight + second * second_weight + offset, rounded and clipped to 0–255."""
     return cast(Image, cv2.addWeighted(np.asarray(first), first_weight, np.asarray(second), second_weight, offset))
 
 
-@_on_all_devices
-def blend(image: Image, filling: Image, opacity: DeviceFloats) -> Image:
+@_also_planar
+def blend(image: Image, filling: Image, opacity: Float32Array) -> Image:
     """Eq. 5, O = I + S (N - I), rounded; bit-exact where S is 0 (the image) and 1 (the filling)."""
     return _blended(np.asarray(image), np.asarray(filling), np.asarray(opacity))
 
@@ -355,7 +280,7 @@ def _blended(image: UInt8Array, filling: UInt8Array, opacity: Float32Array) -> U
     return blended
 
 
-# For numpy arrays only: operations on masks and labels, and image degradations
+# Operations on masks and labels, and image degradations
 
 
 def fill_polygon(points: Sequence[tuple[float, float]], size: Size) -> Float32Array:
@@ -376,34 +301,6 @@ def draw_stroke(points: Sequence[tuple[float, float]], radius: float, size: Size
     return drawn.astype(np.float32)
 
 
-def draw_polygons(labels: UInt8Array, polygons: npt.NDArray[Any], label: npt.ArrayLike) -> None:
-    """Draw convex polygons with vertices (x, y), (k, n, 2), in order into a map of labels (h, w), in place.
-
-    label: one for all polygons, or one for each.
-    """
-    vertices = np.rint(polygons * 2**_FRACTION).astype(np.int32)
-    for points, each in zip(vertices, np.full(len(polygons), label).tolist(), strict=True):
-        cv2.fillConvexPoly(labels, points, each, shift=_FRACTION)
-
-
-def strongest(maps: Mapping[int, Float32Array]) -> UInt8Array:
-    """Per-pixel argmax over label maps (h, w). Ties go to the highest label."""
-    highest = greatest(list(maps.values()))
-    return cast(UInt8Array, reduce(np.maximum, ((each == highest) * np.uint8(label) for label, each in maps.items())))
-
-
-def paint(labels: UInt8Array, table: UInt8Array) -> UInt8Array:
-    """Turn a map of labels (h, w) into an image (h, w, 3), given the colour of each label, (256, 3)."""
-    return table.take(labels, axis=0)
-
-
-def scale_image(image: UInt8Array, gain: Float32Array) -> UInt8Array:
-    """Multiply an image (h, w, 3) by a factor per pixel, (h, w), or per channel, (3,); rounded and clipped."""
-    if gain.ndim == 1:
-        return recoloured(image, as_uint8(np.arange(256, dtype=np.float32)[:, None] * gain))
-    return cast(UInt8Array, cv2.multiply(image, cv2.merge([gain] * 3), dtype=cv2.CV_8U))
-
-
 def sample_affine(image: UInt8Array, matrix: Float32Array, size: Size) -> UInt8Array:
     """Sample an image (H, W, 3) at `matrix @ (x, y, 1)` for each pixel of (height, width); black outside."""
     return cast(UInt8Array, cv2.warpAffine(image, matrix, size[::-1], flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP))
@@ -418,12 +315,6 @@ def draw_shape(labels: UInt8Array, points: npt.NDArray[Any], label: int) -> None
     """Draw any polygon with vertices (x, y), (n, 2), into a map of labels (h, w), in place. n may be 0."""
     if len(points):
         cv2.fillPoly(labels, [np.rint(points * 2**_FRACTION).astype(np.int32)], label, shift=_FRACTION)
-
-
-def outlines_of(mask: Mask) -> list[Float32Array]:
-    """The outline of each component of a mask (h, w): vertices (x, y), (n, 2), at the centres of its outer pixels."""
-    outlines, _ = cv2.findContours(mask.astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
-    return [each[:, 0].astype(np.float32) for each in outlines]
 
 
 def pieces(mask: Mask) -> tuple[int, Labels]:
@@ -478,25 +369,9 @@ def nearest(mask: Mask) -> tuple[Float32Array, npt.NDArray[np.intp], npt.NDArray
     return cast(Float32Array, distance), rows, columns
 
 
-def sample_numbers(numbers: Labels, points: Float32Array) -> Labels:
-    """Sample a map of labels (h, w) at the pixels nearest to points (H, W, 2); 0 outside."""
-    return _remapped(numbers.astype(np.float32), points, "zero", cv2.INTER_NEAREST).astype(np.int32)
-
-
 def resize_labels(labels: UInt8Array, size: Size) -> UInt8Array:
     """Resize a map of labels (h, w) to (height, width), nearest neighbour."""
     return labels if labels.shape == size else resample_image(labels, size, "nearest")
-
-
-def colours_in(image: UInt8Array, mask: Mask) -> Float32Array:
-    """Colour histogram of the masked pixels of an RGB image (h, w, 3): coarse in lightness, finer in hue.
-
-    Returns:
-        (1024,) float32 with sum 1, over 4 x 16 x 16 bins of CIE Lab; all 0 if the mask is empty.
-    """
-    lab = cv2.cvtColor(image, cv2.COLOR_RGB2Lab)
-    histogram = cv2.calcHist([lab], [0, 1, 2], mask.astype(np.uint8), [4, 16, 16], [0, 256, 64, 192, 64, 192])
-    return cast(Float32Array, (histogram / max(1.0, float(histogram.sum()))).astype(np.float32).ravel())
 
 
 def medians(values: Float32Array) -> Float32Array:

@@ -313,7 +313,7 @@ class _Results:
     ) -> tuple[FeatureExtractor, Choice]:
         """The feature extractor for the source, and the templates with these names."""
         frames = self.run.first_frames
-        extractor = networks.extractor(still=self.run.info.is_image, frames=frames)
+        extractor = networks.extractor(still=self.run.info.is_image)
         choice = choose_templates(names, extractor, library=library, frames=frames, strict=strict)
         if choice.missing:
             missing = ", ".join(choice.missing)

@@ -14,7 +14,7 @@ from .._core.types import UInt16Array, VideoInfo
 from ..fillers import Filler
 from ..obfuscation.methods import Wanted, build_obfuscator, where_of
 from ..obfuscation.networks import Networks
-from ..obfuscation.obfuscators import Explained, Obfuscator, Selective, gpu_of, on_device, on_host
+from ..obfuscation.obfuscators import Explained, Obfuscator, Selective
 from ..obfuscation.presets import Preset
 from ..outputs.output_paths import SidePaths, checked_side_paths
 from ..outputs.preview import Preview
@@ -232,7 +232,7 @@ def _write(
     with run.stages:
         try:
             for clip, deep in _clips(run, method):
-                writer.write(on_host(clip.obfuscated), deep)
+                writer.write(clip.obfuscated, deep)
                 if selective is not None and selective.choice.templates and not selective.draws_figures:
                     covered.append(float((ops.to_host(clip.opacity[:, ::8, ::8]) >= 0.5).mean()))
                 if side_by_side is not None:
@@ -268,11 +268,10 @@ def _finish_preview(
 
 def _clips(run: Run, method: Obfuscator) -> Iterator[tuple[Explained, UInt16Array | None]]:
     """Obfuscate the source of a run. Yields clips, and their frames with more than 8 bits if `colours` are kept."""
-    clips = on_device(run.reader, gpu_of(method))
     if isinstance(method, Selective):
-        made = method.explain(clips, stage=run.stages)
+        made = method.explain(run.reader, stage=run.stages)
     else:
-        originals, inputs = fork(run.stages(clips))
+        originals, inputs = fork(run.stages(run.reader))
         pairs = zip(originals, method.stream(inputs), strict=True)
         made = (Explained(original, obfuscated.frames, obfuscated) for original, obfuscated in pairs)
     for each in run.stages(made):

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Self, TypeVar
 
 from .. import ops
-from .._core.types import DeviceFloats, DeviceFrames, DeviceImage, UInt8Array
+from .._core.types import DeviceFrames, DeviceImage, Float32Array
 from ..flow import FlowEstimator
 from ..networks.features import DescriptorGrid, Detailed, FeatureExtractor
 from ..obfuscation.methods import Wanted
@@ -17,7 +17,6 @@ from ..obfuscation.networks import Networks
 from ..obfuscation.presets import Preset
 from ..rendering.selection import Where
 from ..scene.storage import Scene
-from ..selective.template_transfer import Frames
 from ..selective.templates import TemplateLibrary
 from .analysis import analyse
 
@@ -64,7 +63,6 @@ class _CachedNetwork:
 
     def __init__(self, network: Any, results: ResultCache) -> None:
         self._network, self._cache = network, results
-        self.device = getattr(network, "device", "cpu")
 
     def __repr__(self) -> str:
         return repr(self._network)
@@ -109,9 +107,9 @@ class CachedFlow(_CachedNetwork, FlowEstimator):
         """Return the frame's cache key, and defer preprocessing until a cache miss."""
         return _frames_key(frame), cache(lambda: self._network.prepare(frame))
 
-    def between(self, source: Prepared, target: Prepared) -> DeviceFloats:
+    def between(self, source: Prepared, target: Prepared) -> Float32Array:
         """Return the flow (h, w, 2) between two prepared frames, from the cache if possible."""
-        flow: DeviceFloats = self._cached(lambda: self._network.between(source[1](), target[1]()), source[0], target[0])
+        flow: Float32Array = self._cached(lambda: self._network.between(source[1](), target[1]()), source[0], target[0])
         return flow
 
 
@@ -138,9 +136,9 @@ class RememberingNetworks(Networks):
         options: dict[str, Any] = {"where": where, "preset": preset, "library": library, "networks": self}
         return self._cache.get_or_compute(key, lambda: analyse(source, **options))
 
-    def extractor(self, *, still: bool = False, frames: Frames | UInt8Array | None = None) -> FeatureExtractor:
+    def extractor(self, *, still: bool = False) -> FeatureExtractor:
         if still not in self._caching:
-            self._caching[still] = CachedExtractor(super().extractor(still=still, frames=frames), self._cache)
+            self._caching[still] = CachedExtractor(super().extractor(still=still), self._cache)
         return self._caching[still]
 
     def extractor_of(self, fingerprint: str) -> FeatureExtractor:
@@ -152,5 +150,5 @@ class RememberingNetworks(Networks):
 
 
 def _frames_key(frames: DeviceImage) -> tuple[object, ...]:
-    """Cache key for frames, from their content and device."""
-    return ops.device_of(frames), frames.shape, hashlib.blake2b(ops.to_host(frames).tobytes()).digest()
+    """Cache key for frames, from their content."""
+    return frames.shape, hashlib.blake2b(ops.to_host(frames).tobytes()).digest()

@@ -15,7 +15,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import OptionError
-from .._core.types import Clip, DeviceFloats, Float32Array
+from .._core.types import Clip, Float32Array
 from ..scene.scene import Doubt
 
 Length = float | str
@@ -37,9 +37,9 @@ class WholeFrame:
     def __repr__(self) -> str:
         return "WholeFrame()"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity 1 everywhere."""
-        return (1 + ops.zeros(clip.frames.shape[:3], device=ops.device_of(clip.frames)) for clip in clips)
+        return (1 + ops.zeros(clip.frames.shape[:3]) for clip in clips)
 
 
 class Shape:
@@ -68,22 +68,22 @@ class Shape:
         """The shape at its position at a time in seconds."""
         return self
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip.
 
         Raises OptionError if a shape that does not move is outside the frame, or its times are outside the video.
         """
         begin, end = (None if time is None else Fraction(time).limit_denominator(1_000_000) for time in self.times)
         last: Shape = self
-        mask: DeviceFloats | None = None  # of the last shape
+        mask: Float32Array | None = None  # of the last shape
         was_active = False
         for clip in clips:
-            (height, width), opacity = clip.frames.shape[1:3], list[DeviceFloats]()
+            (height, width), opacity = clip.frames.shape[1:3], list[Float32Array]()
             for time in clip.pts:
                 is_active = (begin is None or begin <= time) and (end is None or time < end)
                 shape = self.at(float(time)) if is_active or mask is None else last
                 if mask is None or shape is not last:
-                    last, mask = shape, ops.to_device(shape.drawn(height, width), ops.device_of(clip.frames))
+                    last, mask = shape, shape.drawn(height, width)
                     if shape is self and not mask.any():
                         raise OptionError(f"the area {self} is outside the {width}x{height} frame")
                 opacity.append(mask if is_active else mask * 0)

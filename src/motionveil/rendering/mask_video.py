@@ -11,7 +11,7 @@ import numpy as np
 
 from .. import ops
 from .._core.errors import InputError, OptionError
-from .._core.types import Clip, DeviceFloats, Float32Array
+from .._core.types import Clip, Float32Array
 from ..video import open_source, source_name
 
 _WHITE, _BLACK = 250, 5  # values beyond these count as 1 and 0, as masks are often compressed lossily
@@ -51,7 +51,7 @@ class MaskVideo:
         # Omit the directory: the repr goes into manifests.
         return f"MaskVideo({source_name(self.path)!r})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip."""
         count = 0
         with closing(self._masks()) as masks:
@@ -64,8 +64,7 @@ class MaskVideo:
                         "the video; give a mask with one frame per video frame, or a single image"
                     )
                 count += len(found)
-                device = ops.device_of(clip.frames)
-                yield ops.stack([ops.resize_map(ops.to_device(mask, device), (height, width)) for mask in found])
+                yield ops.stack([ops.resize_map(mask, (height, width)) for mask in found])
             if self.whole and not self._is_picture and next(masks, None) is not None:
                 raise OptionError(
                     f"the mask {source_name(self.path)} has more frames than the video ({self.skip + count}); "

@@ -14,7 +14,7 @@ import numpy as np
 from .. import ops
 from .._core.concurrency import fork
 from .._core.errors import InputError, OptionError
-from .._core.types import BODY_PARTS, Clip, DeviceFloats, Part, Region, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Clip, Float32Array, Part, Region, Silhouette, UInt8Array
 from ..scene.scene import FRINGE, OBJECT, PERSON, SIGNS, Detection, Keyframe, Mask, Track, slices
 from ..scene.storage import Scene
 from .areas import Shape, record_of, shape_of
@@ -173,7 +173,7 @@ class Selection:
     def __repr__(self) -> str:
         return f"Selection({', '.join([*self.labels, *map(repr, filter(None, [self.saliency]))])})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip."""
         return (clip.opacity for clip in self.covered(clips) if clip.opacity is not None)
 
@@ -206,13 +206,13 @@ class Selection:
 
     def _with_subjects(
         self, clip: Clip, frames: Sequence[SceneFrame], choice: _Choice
-    ) -> tuple[Clip, list[DeviceFloats]]:
+    ) -> tuple[Clip, list[Float32Array]]:
         """Cover people and things in a clip. Returns it with the opacity of those who are kept, if there are any."""
-        size, device = (clip.frames.shape[1], clip.frames.shape[2]), ops.device_of(clip.frames)
+        size = (clip.frames.shape[1], clip.frames.shape[2])
         covered, kept, what, people = zip(*(self._cells(frame, choice, size) for frame in frames), strict=True)
 
-        def full(masks: Sequence[Mask]) -> DeviceFloats:
-            return ops.to_device(ops.stack([at_full_size(mask, size) for mask in masks]), device)
+        def full(masks: Sequence[Mask]) -> Float32Array:
+            return ops.stack([at_full_size(mask, size) for mask in masks])
 
         flows = clip.flow_to_previous or tuple(frame.flow for frame in frames)
         clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
@@ -242,10 +242,10 @@ class Selection:
         return covered, kept, what, tuple(each for each in silhouettes if each.number)
 
     def _combined(
-        self, clip: Clip, hidden: Sequence[DeviceFloats], inside: Sequence[DeviceFloats], spared: Sequence[DeviceFloats]
+        self, clip: Clip, hidden: Sequence[Float32Array], inside: Sequence[Float32Array], spared: Sequence[Float32Array]
     ) -> Clip:
         """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
-        where, nothing = self.where, ops.zeros(clip.frames.shape[:3], device=ops.device_of(clip.frames))
+        where, nothing = self.where, ops.zeros(clip.frames.shape[:3])
         opacity = ops.greatest([*hidden, nothing if clip.opacity is None else clip.opacity])
         opacity = nothing + 1 if where.whole_frame else 1 - opacity if where.inverse else opacity
         if self.on_ground:
@@ -266,7 +266,7 @@ def _views(subjects: Iterable[Subject]) -> Iterator[Detection]:
     return (view for subject in subjects for view in subject.views)
 
 
-def _figure(opacity: DeviceFloats, what: UInt8Array | None) -> UInt8Array:
+def _figure(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array:
     """An entry of `Clip.what` in which all that has an opacity (H, W) of at least 0.5 has a label."""
     labels = 0 if what is None else ops.resize_labels(what, (opacity.shape[0], opacity.shape[1]))
     return np.where(labels, labels, (ops.to_host(opacity) >= 0.5) * Part.OTHER).astype(np.uint8)

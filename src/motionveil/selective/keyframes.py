@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .. import ops
-from .._core.types import Clip, DeviceFloats, DeviceImage, Float32Array
+from .._core.types import Clip, DeviceImage, Float32Array
 from ..flow import DISFlow
 
 
@@ -18,7 +18,7 @@ class Frame(NamedTuple):
 
     image: DeviceImage
     time: Fraction
-    flow: DeviceFloats | None
+    flow: Float32Array | None
 
 
 def groups_of(clips: Iterable[Clip], seconds: float, every: int, recheck: float | None) -> Iterator[list[Frame]]:
@@ -40,15 +40,15 @@ def groups_of(clips: Iterable[Clip], seconds: float, every: int, recheck: float 
         yield group
 
 
-def propagated(last: DeviceFloats, flows: Sequence[DeviceFloats | None], key: DeviceFloats) -> list[DeviceFloats]:
+def propagated(last: Float32Array, flows: Sequence[Float32Array | None], key: Float32Array) -> list[Float32Array]:
     """A map (h, w) for each frame of a group: a blend of those of both keyframes, weighted by distance in time.
 
     Displacements are accumulated and each keyframe is sampled once, as repeated interpolation erodes edges. flows:
     those of the frames; only that of a group's single frame may be None.
     """
-    size, device = (key.shape[0], key.shape[1]), ops.device_of(key)
+    size = (key.shape[0], key.shape[1])
     steps = [ops.resize_flow(flow, size) for flow in flows if flow is not None] if len(flows) > 1 else []
-    grid, to_last = ops.pixel_grid(*size, device=device), [ops.zeros((*size, 2), device=device)]
+    grid, to_last = ops.pixel_grid(*size), [ops.zeros((*size, 2))]
     to_key = to_last.copy()
     for forwards, backwards in zip(steps[:-1], steps[:0:-1], strict=True):
         to_last.append(ops.warp(to_last[-1], forwards) + forwards)
@@ -82,7 +82,7 @@ class InvalidFlow:
         flow = ops.resize_flow(frame.flow, size)
         back = ops.warp(forward, flow)
         error = ((flow + back) ** 2).sum(-1)
-        places = ops.pixel_grid(*size, device=ops.device_of(flow)) + flow
+        places = ops.pixel_grid(*size) + flow
         x, y = places[..., 0], places[..., 1]
         outside = (x < -0.5) | (x > width - 0.5) | (y < -0.5) | (y > height - 0.5)
         now = ops.as_float32((error > 0.01 * ((flow**2).sum(-1) + (back**2).sum(-1)) + 0.5) | outside)

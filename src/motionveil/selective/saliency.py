@@ -11,7 +11,7 @@ from typing import Any
 from .. import ops
 from .._core.concurrency import fork
 from .._core.errors import OptionError
-from .._core.types import Clip, DeviceFloats, DeviceImage
+from .._core.types import Clip, DeviceImage, Float32Array
 from ..networks.features import Detailed, FeatureExtractor
 from .keyframes import groups_of, propagated
 from .templates import Cells, Combine, Template, check_fingerprints, clamped_cosines, combine, matched, to_frame
@@ -97,15 +97,15 @@ class TemplateSaliency:
     def __repr__(self) -> str:
         return f"TemplateSaliency({', '.join(template.name for template in self.templates)})"
 
-    def stream(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip (with `flow_to_previous`); reads up to the next keyframe."""
         own, read_ahead = fork(clips)
         opacities = self._opacities(read_ahead)
         return (ops.stack(list(islice(opacities, len(clip)))) for clip in own)
 
-    def _opacities(self, clips: Iterable[Clip]) -> Iterator[DeviceFloats]:
+    def _opacities(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         coverage, templates = self.coverage, self.templates
-        last: DeviceFloats | None = None
+        last: Float32Array | None = None
         detailed_at = Fraction(0)
         for group in groups_of(clips, coverage.keyframe_seconds, coverage.keyframe_every, coverage.recheck):
             image, time, flow = group[-1]
@@ -121,18 +121,18 @@ class TemplateSaliency:
                 yield to_frame(each, Cells(grid.stride, grid.offset), size)
             last = opacity
 
-    def _with_details(self, saliency: DeviceFloats, image: DeviceImage, templates: Sequence[Template]) -> DeviceFloats:
+    def _with_details(self, saliency: Float32Array, image: DeviceImage, templates: Sequence[Template]) -> Float32Array:
         """Add to a saliency map what the extractor sees at full resolution, however small that is."""
         detailed = self.extractor.in_detail(*image.shape[:2]) if isinstance(self.extractor, Detailed) else None
         if detailed is None:
             return saliency
         fine = combine(clamped_cosines(detailed(image[None]), templates)[0], self.coverage.combine)
         reach = 0.5 * fine.shape[0] / saliency.shape[0]
-        peaks: DeviceFloats = ops.dilate(fine, reach) if reach > 0.75 else fine
+        peaks: Float32Array = ops.dilate(fine, reach) if reach > 0.75 else fine
         coarse = ops.resize_map(peaks, (len(saliency), saliency.shape[1]))
         return ops.greatest([saliency, coarse])
 
 
-def opacity_curve(saliency: ops.Floats, begin: float, full: float) -> ops.Floats:
+def opacity_curve(saliency: Float32Array, begin: float, full: float) -> Float32Array:
     """Map saliency to opacity: 0 up to `begin`, rising linearly to exactly 1 at `full`."""
     return ((saliency - begin) / (full - begin)).clip(0, 1)

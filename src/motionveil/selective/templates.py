@@ -21,7 +21,7 @@ import safetensors.numpy
 from .. import ops
 from .._core.atomic_files import locked, write_file
 from .._core.errors import OptionError, TemplateError
-from .._core.types import BODY_PARTS, DeviceFloats, DeviceImage, Float32Array, Point, UInt8Array
+from .._core.types import BODY_PARTS, DeviceImage, Float32Array, Point, UInt8Array
 from ..networks.features import DescriptorGrid, FeatureExtractor
 from ..networks.weights import ASSETS
 from ..ops import Mask
@@ -426,26 +426,25 @@ class Cells(NamedTuple):
     offset: Point
 
 
-def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> DeviceFloats:
+def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> Float32Array:
     """max(0, cosine) of each cell and template, (T, K, h, w) float32 in [0, 1]: the summand of Eq. 1.
 
     For templates of objects, `Template.span` is mapped to [0, 1].
     """
-    device = ops.device_of(grid.descriptors)
     vectors = np.stack([template.vector for template in templates])
-    cosines = grid.descriptors @ ops.to_device(vectors, device).T
+    cosines = grid.descriptors @ vectors.T
     if any(template.is_object for template in templates):
         begin, full = np.array([template.span for template in templates], np.float32).T
-        cosines = (cosines - ops.to_device(begin, device)) / ops.to_device(full - begin, device)
+        cosines = (cosines - begin) / full - begin
     return ops.as_float32(cosines.clip(0, 1).swapaxes(1, 3).swapaxes(2, 3))
 
 
-def combine(maps: ops.Floats, how: Combine) -> ops.Floats:
+def combine(maps: Float32Array, how: Combine) -> Float32Array:
     """Combine maps (..., K, h, w) to (..., h, w): 'mean' is Eq. 1; with 'max', one matching template suffices."""
     if how == "mean":
         return cast(Float32Array, maps.mean(axis=-3))
     if how == "max":
-        each: list[ops.Floats] = [maps[..., index, :, :] for index in range(maps.shape[-3])]
+        each: list[Float32Array] = [maps[..., index, :, :] for index in range(maps.shape[-3])]
         return ops.greatest(each)
     raise OptionError(f"unknown combination {how!r}; choose from {', '.join(get_args(Combine))}")
 
@@ -468,7 +467,7 @@ def matched(templates: Sequence[Template], grid: DescriptorGrid) -> list[Templat
     return found
 
 
-def refine(values: ops.Floats, cells: Cells, factor: int) -> tuple[ops.Floats, Cells]:
+def refine(values: Float32Array, cells: Cells, factor: int) -> tuple[Float32Array, Cells]:
     """Resample a map (h, w) to cells smaller by an integer factor; returns it with those cells."""
     stride = Point(cells.stride.x / factor, cells.stride.y / factor)
     offset = Point(*(o - (s - t) / 2 for o, s, t in zip(cells.offset, cells.stride, stride, strict=True)))
@@ -476,14 +475,14 @@ def refine(values: ops.Floats, cells: Cells, factor: int) -> tuple[ops.Floats, C
     return finer, Cells(stride, offset)
 
 
-def to_frame(values: ops.Floats, grid: DescriptorGrid | Cells, size: tuple[int, int]) -> ops.Floats:
+def to_frame(values: Float32Array, grid: DescriptorGrid | Cells, size: tuple[int, int]) -> Float32Array:
     """Resample a map (h, w) to the frame (height, width), bilinear between cell centres: R in Eq. 2."""
     rows, columns = values.shape
     (x, y), (left, top) = grid.stride, grid.offset
     spanning = (size[1], size[0], (x - 1) / 2, (y - 1) / 2)
     if np.allclose((x * columns, y * rows, left, top), spanning, rtol=0, atol=1e-6):
         return ops.resize_map(values, size)
-    points = ops.pixel_grid(*size, device=ops.device_of(values))
+    points = ops.pixel_grid(*size)
     points[..., 0] = (points[..., 0] - left) / x
     points[..., 1] = (points[..., 1] - top) / y
     return ops.sample(values, points)
@@ -497,8 +496,8 @@ def background(saliency: Float32Array) -> float:
 @overload
 def saliency_maps(frame: UInt8Array, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array: ...
 @overload
-def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> DeviceFloats: ...
-def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> DeviceFloats:
+def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array: ...
+def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array:
     """Compute one saliency map per template, (K, H, W) float32 in [0, 1].
 
     Args:
@@ -516,5 +515,5 @@ def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: 
     """
     check_fingerprints(templates, extractor)
     grid = extractor(frame[None])
-    maps: DeviceFloats = clamped_cosines(grid, templates)[0]
+    maps: Float32Array = clamped_cosines(grid, templates)[0]
     return ops.stack([to_frame(values, grid, (frame.shape[0], frame.shape[1])) for values in maps])

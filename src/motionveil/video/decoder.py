@@ -103,13 +103,8 @@ class StreamSource(Source):
         """False for cameras, streams, pipes and standard input."""
         return self._location.rereadable
 
-    @property
-    def seeks(self) -> bool:
-        return self._seeks
-
     def _describe(self, decoder: Decoder, frame: av.VideoFrame) -> VideoInfo:
         stream, codec = decoder.stream, decoder.stream.codec_context.name
-        self._seeks = self.rereadable and not decoder.is_raw and decoder.timeline is None and decoder.origin is not None
         _, self._size, self._aspect = _geometry(decoder, frame)
         width, height = self.options.fit(*self._size)
         videos = sum(is_video(each) for each in decoder.container.streams.video)

@@ -118,11 +118,6 @@ class Source(ABC):
         """Whether the source can be opened again and yields the same frames."""
         return True
 
-    @property
-    def seeks(self) -> bool:
-        """Whether reading can start in the middle without decoding everything before, and yields the same frames."""
-        return False
-
     @abstractmethod
     def _frames(self) -> Iterator[tuple[DeviceImage, Fraction]]:
         """Yield the upright frames of the window, (H, W, 3) RGB or planar in the original size, with their times."""

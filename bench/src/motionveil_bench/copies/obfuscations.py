@@ -204,7 +204,7 @@ class Obfuscation:
         built_in = built_in_library()
         library = library or built_in
         where = replace(self.where, masks=tuple(masks)) if masks else self.where
-        extractor = networks.extractor(frames=frames) if where.needs_templates and not self.needs_scene else None
+        extractor = networks.extractor() if where.needs_templates and not self.needs_scene else None
         if extractor is not None and not self.preset.strict:
             fitting = library.made_with(extractor.fingerprint)
             hide = tuple(name for name in library.names(where.hide) if name in fitting or name not in built_in)

@@ -13,19 +13,17 @@ import numpy as np
 import platformdirs
 
 from ..._core.errors import DependencyError, OptionError, WeightsError
-from ..._core.types import DeviceFloats, Float32Array
+from ..._core.types import Float32Array
 
 Shapes = tuple[tuple[int, ...], ...]  # input shapes, without the batch axis
-Examples = Callable[[Shapes], Sequence[Any]]  # returns one batch per input
 
 ENGINES = {
     "openvino": ("openvino", "OpenVINONetwork"),
     "torch": ("torch", "TorchNetwork"),
-    "torch-compiled": ("torch", "CompiledTorchNetwork"),
 }
 """Engines: name → (module in this package, class). To add one, write a module and add a line here."""
 
-PRECISIONS = ("auto", "f32", "bf16", "f16", "int8")
+PRECISIONS = ("auto", "f32", "bf16", "f16")
 
 
 class InferenceNetwork(Protocol):
@@ -35,8 +33,8 @@ class InferenceNetwork(Protocol):
     device: str  # torch device name, such as "cpu"
     digest: str  # hash of the weights and everything else that defines the network
 
-    def __call__(self, *inputs: Any) -> tuple[DeviceFloats, ...]:
-        """Run on a batch of arrays or tensors. Results are on the first input's device."""
+    def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
+        """Run on a batch of arrays."""
         ...
 
 
@@ -48,8 +46,6 @@ class ModuleSource:
     digest: str  # hash of the weights and all settings
     module: str  # the defining Python module, for instance "motionveil.networks.vit"
     build: Callable[[Shapes], Any]  # creates the torch module for items of these shapes
-    # Returns the pairs of (normalisation, the only linear layer that reads it) that quantisation may balance.
-    normalised: Callable[[Any], list[tuple[Any, Any]]] = lambda module: []
 
 
 @dataclass(frozen=True)
@@ -86,17 +82,14 @@ def load_network(
     engine: str = "auto",
     precision: str = "auto",
     threads: int | None = None,
-    examples: Examples | None = None,
 ) -> InferenceNetwork:
     """Load a network on an engine.
 
     Args:
         source: A file, or a torch module.
         engine: A name in `ENGINES`, or 'auto': torch if it can use a GPU, otherwise OpenVINO.
-        precision: 'auto' selects bf16 where the CPU supports it, otherwise f32; 'int8' (OpenVINO, torch modules)
-            requires examples for calibration.
+        precision: 'auto' selects bf16 where the CPU supports it, otherwise f32.
         threads: Number of CPU threads; None for all.
-        examples: Calibration data.
 
     Raises:
         WeightsError: If the file is missing or not a network.
@@ -117,7 +110,7 @@ def load_network(
         if isinstance(source, FileSource):
             raise OptionError(f"{source.name} runs on openvino only; omit `engine`")
     network = getattr(import_module(f"{__package__}.{module}"), name)
-    return cast(InferenceNetwork, network(source, precision, threads, examples))
+    return cast(InferenceNetwork, network(source, precision, threads))
 
 
 def has_cuda() -> bool:
@@ -134,7 +127,7 @@ def describe_engine() -> str:
     core = import_module(f"{__package__}.openvino").import_openvino().Core()
     kinds = core.get_property("CPU", "OPTIMIZATION_CAPABILITIES")
     floats = "bf16" if "BF16" in kinds else "f32; this CPU has no bf16"
-    return f"openvino on {core.get_property('CPU', 'FULL_DEVICE_NAME')} in {floats}; DINO also with --precision int8"
+    return f"openvino on {core.get_property('CPU', 'FULL_DEVICE_NAME')} in {floats}"
 
 
 def cache_folder() -> Path:

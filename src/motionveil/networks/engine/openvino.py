@@ -1,4 +1,4 @@
-"""Inference with OpenVINO: bfloat16 where the CPU supports it, int8 on request. Torch modules are converted.
+"""Inference with OpenVINO: bfloat16 where the CPU supports it. Torch modules are converted.
 
 Compiled networks are kept in a cache: one folder per entry, with a checksum, written atomically.
 """
@@ -23,8 +23,8 @@ from ... import ops
 from ..._core.atomic_files import remove, temporary_path
 from ..._core.concurrency import thread_limit
 from ..._core.errors import OptionError, WeightsError
-from ..._core.types import DeviceFloats, Float32Array
-from . import Examples, FileSource, ModuleSource, cache_folder, require_torch
+from ..._core.types import Float32Array
+from . import FileSource, ModuleSource, cache_folder, require_torch
 
 Inputs = tuple[tuple[tuple[int, ...], str], ...]  # per input: shape without the batch axis (or none), and dtype
 
@@ -55,24 +55,17 @@ class OpenVINONetwork:
 
     device = "cpu"
 
-    def __init__(
-        self, source: ModuleSource | FileSource, precision: str, threads: int | None, examples: Examples | None
-    ) -> None:
+    def __init__(self, source: ModuleSource | FileSource, precision: str, threads: int | None) -> None:
         openvino = import_openvino()
         self._source, self._core = source, openvino.Core()
         self._is_dynamic = isinstance(source, FileSource) and source.dynamic
-        self._examples = examples if precision == "int8" else None
         if precision == "f16":
-            raise OptionError("f16 requires a GPU; on a CPU choose auto, bf16, f32 or int8")
-        if precision == "int8" and (examples is None or isinstance(source, FileSource)):
-            raise OptionError(f"int8 needs example frames for {source.name}; pass some, or choose auto")
+            raise OptionError("f16 requires a GPU; on a CPU choose auto, bf16 or f32")
         floats = precision
-        if precision in ("auto", "int8"):
+        if precision == "auto":
             floats = "bf16" if "BF16" in self._core.get_property("CPU", "OPTIMIZATION_CAPABILITIES") else "f32"
         hints: dict[str, Any] = {"INFERENCE_PRECISION_HINT": floats, "PERFORMANCE_HINT": "LATENCY"}
         hints["ENABLE_CPU_PINNING"] = False  # otherwise several processes crowd onto the first cores
-        if self._examples is not None and _saturates():
-            hints["LP_TRANSFORMS_MODE"] = "NO"  # floats instead of integers
         if self._is_dynamic:
             hints["CPU_RUNTIME_CACHE_CAPACITY"] = _MAX_KERNELS
         if limits := [limit for limit in (threads, thread_limit()) if limit]:
@@ -80,14 +73,14 @@ class OpenVINONetwork:
         self._lock = threading.Lock()
         self._compile = lru_cache(_MAX_SHAPES)(lambda inputs: self._compiled_for(inputs, hints))
         self.digest = source.digest
-        self.engine = f"openvino {openvino.get_version().split('-')[0]} CPU {'int8' if self._examples else floats}"
+        self.engine = f"openvino {openvino.get_version().split('-')[0]} CPU {floats}"
         self._entry = f"compiled-{hashlib.sha256(self.digest.encode()).hexdigest()[:16]}"
         # Files in the cache were parsed before, so checking them again would only take time and memory.
         if isinstance(source, FileSource) and not any(cache_folder().glob(f"{self._entry}-*")):
             self._read_file(source)
 
-    def __call__(self, *inputs: Any) -> tuple[DeviceFloats, ...]:
-        """Run on arrays or tensors (T, ...), one item at a time; returns the same kind, float32."""
+    def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
+        """Run on arrays (T, ...), one item at a time. Returns float32 arrays."""
         arrays = [np.ascontiguousarray(ops.to_host(array)) for array in inputs]
         shapes = [() if self._is_dynamic else array.shape[1:] for array in arrays]
         with self._lock:
@@ -99,13 +92,10 @@ class OpenVINONetwork:
             request.infer([array[index : index + 1] for array in arrays], share_inputs=True, share_outputs=True)
             for number, found in enumerate(outputs):
                 found.append(np.asarray(request.get_output_tensor(number).data, np.float32))
-        device = ops.device_of(inputs[0])
-        return tuple(ops.to_device(found[0] if len(found) == 1 else np.concatenate(found), device) for found in outputs)
+        return tuple(found[0] if len(found) == 1 else np.concatenate(found) for found in outputs)
 
     def _compiled_for(self, inputs: Inputs, hints: dict[str, Any]) -> Any:
         """Compile the network, or load it from the cache. Entries that are damaged are replaced."""
-        if self._examples is not None:  # not cached: it contains value ranges of the user's frames
-            return self._core.compile_model(self._model(inputs), "CPU", hints)
         device = [self._core.get_property("CPU", name) for name in ("FULL_DEVICE_NAME", "OPTIMIZATION_CAPABILITIES")]
         if isinstance(self._source, FileSource):
             made_of: Any = self._source.outputs, _saturates()
@@ -127,7 +117,7 @@ class OpenVINONetwork:
     def _model(self, inputs: Inputs) -> Any:
         """The uncompiled model for these inputs, with batch size 1."""
         if isinstance(self._source, ModuleSource):
-            model = _converted(self._source, inputs, self._examples)
+            model = _converted(self._source, inputs)
         else:
             model = self._read_file(self._source)
             if _saturates():
@@ -149,18 +139,15 @@ class OpenVINONetwork:
         return import_openvino().Model([values[name] for name in names], model.get_parameters(), path.stem)
 
 
-def _converted(source: ModuleSource, inputs: Inputs, examples: Examples | None) -> Any:
-    """Convert a torch module to an OpenVINO model, quantised to 8 bits if there are examples."""
+def _converted(source: ModuleSource, inputs: Inputs) -> Any:
+    """Convert a torch module to an OpenVINO model."""
     torch, openvino = require_torch(), import_openvino()
     shapes = tuple(shape for shape, _ in inputs)
-    _log.info("%s: converting the network for this size%s", source.name, " and run" if examples else ", once")
+    _log.info("%s: converting the network for this size, once", source.name)
     with _lock, warnings.catch_warnings():
         # Tracing warns about every shape that becomes constant, which is intended.
         warnings.simplefilter("ignore")
         module = source.build(shapes)
-        if examples is not None:
-            quantised = import_module(f"{__package__}.quantize").quantised
-            module = quantised(module, examples(shapes), source.normalised(module))
         zeros = tuple(torch.zeros((1, *shape), dtype=getattr(torch, kind)) for shape, kind in inputs)
         with torch.inference_mode():
             # Without the default check, which runs the module repeatedly.
