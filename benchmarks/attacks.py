@@ -27,11 +27,11 @@ import numpy as np
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 import motionveil
+from benchmarks.identification import identify
 from motionveil import drawing, ops
 from motionveil._core.types import Clip, Float32Array, UInt8Array
 from motionveil.audit.detectors import YuNet
 from motionveil.audit.footage import Excerpt
-from motionveil.audit.identification import identify
 from motionveil.audit.measures import SAME
 from motionveil.audit.motion import motion_kept
 from motionveil.audit.reconstruction import (

@@ -178,6 +178,7 @@ def ours(
 
     begin = time.perf_counter()
     region.extractor = Timed()
+    assert method.flow is not None
     with clock("flow"):
         moving = list(with_motion(clips, method.flow))
     with clock("noise"):

@@ -55,7 +55,10 @@ def main() -> None:
             print(f"| {clip.stem} |", *(f"{value:.2f} |" for value in rows[-1]), flush=True)
     print("| mean |", *(f"{value:.3f} |" for value in np.mean(rows, 0)))
     frame = np.zeros((720, 1280, 3), np.uint8)
-    looks = {"segmenter": partial(finder.segmenter, frame, 0.2), "DINOv2": partial(finder.classifier, frame, PATCHES)}
+    looks: dict[str, Callable[[], object]] = {
+        "segmenter": partial(finder.segmenter, frame, 0.2),
+        "DINOv2": partial(finder.classifier, frame, PATCHES),
+    }
     for name, look in looks.items():
         times = [(look(), time.process_time())[1] for _ in range(12)]
         print(f"{name}: {1000 * np.median(np.diff(times)):.0f} ms")

@@ -82,7 +82,8 @@ class ColourNetworks(Networks):
 
 
 def analyser_of(finder: Any = None, **options: Any) -> Analyser:
-    return Analyser(finder or ColourFinder(), **options)
+    people: Any = finder or ColourFinder()
+    return Analyser(people, **options)
 
 
 def scene_of(frames: UInt8Array, finder: ColourFinder | None = None, *, wraps: bool = False, **tuning: Any) -> Scene:

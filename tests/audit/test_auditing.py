@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil._core.errors import OptionError, OutputError
+from motionveil._core.errors import OutputError
 from motionveil._core.types import UInt8Array
 from motionveil.audit import Attackers, AttackerTraining, Audit, KnownMethod, audit_video
 
@@ -68,7 +68,6 @@ def test_what_secure_makes_holds(audit: Audit) -> None:
     assert "no other videos" in report["reconstruction"]["trained_network"]["not_run"]
     assert set(report["motion_kept"]) == {"dis", "farneback"}
     assert report["container"]["findings"] is not None
-    assert "--person" in report["reidentification"]["not_run"]
     json.dumps(report, allow_nan=False)
     assert audit.pictures["overview"]
 
@@ -126,16 +125,12 @@ def test_the_method_is_read_from_the_record(veiled: Path) -> None:
 
 
 @pytest.mark.slow
-def test_people_and_the_trained_attacker(film: Path, veiled: Path, frames: UInt8Array, tmp_path: Path) -> None:
+def test_the_trained_attacker(film: Path, veiled: Path, frames: UInt8Array, tmp_path: Path) -> None:
     other = write(tmp_path / "other.mkv", np.ascontiguousarray(255 - frames[:12, :, ::-1]))
     training = AttackerTraining(steps=2, seconds=None, width=4)
-    attackers = Attackers(persons={"mirror": [film]}, train_on=[other], training=training)
+    attackers = Attackers(train_on=[other], training=training)
     report = audit_video(film, veiled, attackers=attackers, pictures=False).report
     assert report["reconstruction"]["trained_network"]["psnr"] is not None
-    people = report["reidentification"]
-    assert "not_run" in people or people["chance"] == 0.5
-    with pytest.raises(OptionError, match="no person is named anna"):
-        audit_video(film, veiled, attackers=Attackers(shows="anna"))
 
 
 def test_nothing_replaced(brief: tuple[Path, Path]) -> None:
@@ -158,7 +153,6 @@ def test_the_command(run: Run, brief: tuple[Path, Path], tmp_path: Path) -> None
         ((film, tmp_path / "none.mp4"), "none.mp4"),
         ((tmp_path / "none.mkv", veiled), "none.mkv"),
         (("camera:0", veiled), "cameras cannot be audited"),
-        ((film, veiled, "--person", "anna"), "NAME=FILE"),
         ((film, veiled, "--face-weights", film), "YuNet"),
         ((film, veiled, "--detector", tmp_path / "no.onnx"), "no.onnx"),
         ((film, veiled, "--hide", "beard"), "beard"),

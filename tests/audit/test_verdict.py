@@ -42,41 +42,6 @@ CASES: list[tuple[str, Change, str, str]] = [
     ("gain", lambda r: r["reconstruction"]["denoising"].update(psnr=11.0), "weak", "1.6 dB more"),
     ("large gain", lambda r: r["reconstruction"]["denoising"].update(psnr=20.0), "leak", "10.6 dB more"),
     (
-        "known",
-        lambda r: r["reidentification"]["embeddings"]["face"].update(output=0.9, luck=0.05),
-        "leak",
-        "90% of the images",
-    ),
-    (
-        "nearly",
-        lambda r: r["reidentification"]["embeddings"]["face"].update(output=0.4, luck=0),
-        "weak",
-        "40% of the images",
-    ),
-    (
-        "known from what came back",
-        lambda r: (
-            r["reidentification"]["embeddings"]["face"].update(
-                recovered={"denoising": 1.0}, recovered_luck={"denoising": 0.02}
-            ),
-            r["reconstruction"]["denoising"].update(gain=0.1),
-        ),
-        "leak",
-        "what denoising recovered",
-    ),
-    (
-        "luck",
-        lambda r: r["reidentification"]["embeddings"]["face"].update(output=1.0, luck=0.35),
-        "good",
-        "100% of the output were assigned to the right person",
-    ),
-    (
-        "perhaps luck",
-        lambda r: r["reidentification"]["embeddings"]["face"].update(output=1.0, luck=0.15),
-        "weak",
-        "the probability of this by chance is 15%",
-    ),
-    (
         "one frame",
         lambda r: r["coverage"]["hair"].update(worst_frame=0.3, longest_gap_s=0.03),
         "leak",
@@ -132,7 +97,6 @@ def test_without_figures_there_is_no_verdict() -> None:
     report = sample()
     report["coverage"] = {}
     report["redetection"].update(face_rate=None, person_rate=None, not_run={"faces": "no detector was given"})
-    report["reidentification"] = {"not_run": "give at least one more person"}
     report["reconstruction"] = {}
     report["reading"].update(rate=None, not_run="no hidden words were read in the original")
     report["container"]["findings"].append({"level": "harmless", "text": "an encoder's name"})
@@ -140,34 +104,10 @@ def test_without_figures_there_is_no_verdict() -> None:
     assert verdict["level"] == "note"
     assert "too little was measured" in verdict["headline"]
     assert "faces: no detector was given" in verdict["not_measured"]
-    assert "re-identification: give at least one more person" in verdict["not_measured"]
     # Nothing more is claimed than what was looked at: the file.
     assert [reason["text"] for reason in verdict["reasons"] if reason["level"] == "good"] == [
         "the file contains nothing besides its frames that reveals people, places or devices."
     ]
-
-
-def test_an_attacker_that_does_not_know_originals_proves_nothing() -> None:
-    for change in ({"original": 0.3}, {"original_luck": 0.4}):
-        report = sample()
-        report["reidentification"]["embeddings"]["face"].update(change, output=1.0, luck=0.0)
-        verdict = judge(report)
-        assert not any(reason["text"].startswith("by face") for reason in verdict["reasons"])
-        assert any("cannot distinguish the original" in text for text in verdict["not_measured"])
-
-
-def test_few_persons_prove_nothing_and_neither_does_what_is_no_nearer() -> None:
-    report = sample()
-    face = report["reidentification"]["embeddings"]["face"]
-    report["reidentification"].update(persons=["a", "b", "c"], chance=1 / 3)
-    face.update(output=1.0, luck=0.05)
-    assert judge(report)["level"] == "good"
-    report = sample()
-    face = report["reidentification"]["embeddings"]["face"]
-    face.update(recovered={"denoising": 1.0}, recovered_luck={"denoising": 0.05})
-    verdict = judge(report)
-    assert verdict["level"] == "good"
-    assert any("100% of what denoising recovered" in r["text"] for r in verdict["reasons"] if r["level"] == "note")
 
 
 def test_outputs_that_nobody_knows_need_a_second_opinion() -> None:
@@ -175,7 +115,6 @@ def test_outputs_that_nobody_knows_need_a_second_opinion() -> None:
     report = sample()
     report.update(how=None)
     report["redetection"].update(face_rate=None, person_rate=1.0)
-    report["reidentification"] = {"not_run": "nobody else was given"}
     assert judge(report)["level"] == "note"
     report["redetection"]["person_rate"] = 0.2
     assert judge(report)["level"] == "good"
@@ -184,11 +123,9 @@ def test_outputs_that_nobody_knows_need_a_second_opinion() -> None:
 def test_what_cannot_be_looked_for_is_said() -> None:
     report = sample()
     report.update(not_looked_for=["sign"], spares=True)
-    report["reidentification"]["blind"] = ["face"]
     report["coverage"]["hair"].update(worst_frame=0.0, longest_gap_s=2.0)
     verdict = judge(report)
     assert verdict["level"] == "weak"
     said = " ".join(verdict["not_measured"])
     assert "coverage of sign" in said
     assert "it counts as uncovered" in said
-    assert "by face: it does not find every given person" in said

@@ -1,4 +1,4 @@
-"""Engines: torch modules converted, kept, quantised; and what they refuse."""
+"""Engines: torch modules converted and kept; and what they refuse."""
 
 from __future__ import annotations
 
@@ -22,7 +22,6 @@ from motionveil._core.errors import DependencyError, OptionError, WeightsError
 from motionveil._core.types import Float32Array
 from motionveil.networks.engine import ENGINES, FileSource, ModuleSource, load_network, read_checkpoint, read_vector
 from motionveil.networks.engine.openvino import import_openvino
-from motionveil.networks.engine.quantize import quantised
 from motionveil.networks.features import ENCODER_PATH, ViTEncoder
 from motionveil.networks.vit import DescriptorTransformer
 
@@ -36,9 +35,7 @@ class Built:
 
     def __init__(self, digest: str) -> None:
         self.count = 0
-        self.source = ModuleSource(
-            "narrow", digest, "motionveil.networks.vit", self.build, normalised=lambda module: module.normalised()
-        )
+        self.source = ModuleSource("narrow", digest, "motionveil.networks.vit", self.build)
 
     def build(self, shapes: tuple[tuple[int, ...], ...]) -> nn.Module:
         self.count += 1
@@ -65,18 +62,15 @@ def cosines(first: Float32Array, second: Float32Array) -> Float32Array:
     return np.asarray(np.abs(np.clip(second @ templates.T, 0, 1) - np.clip(first @ templates.T, 0, 1)))
 
 
-@pytest.mark.parametrize(("precision", "tolerance"), [("f32", 1e-5), ("bf16", 0.005), ("int8", 0.02)])
+@pytest.mark.parametrize(("precision", "tolerance"), [("f32", 1e-5), ("bf16", 0.005)])
 def test_saliency_of_openvino_equals_that_of_torch(
     precision: str, tolerance: float, images: Any, exact: Float32Array
 ) -> None:
-    examples = (lambda shapes: [images[:2]]) if precision == "int8" else None
-    network = load_network(Built(precision).source, engine="openvino", precision=precision, examples=examples)
+    network = load_network(Built(precision).source, engine="openvino", precision=precision)
     found = network(images)[0]
     assert precision in network.engine
     assert found.shape == exact.shape == (3, 8, 11, 128)
     assert cosines(exact, ops.to_host(found)).mean() <= tolerance
-    if precision == "int8":
-        assert np.abs(found - exact).max() > 1e-4  # it really is rounded
 
 
 def test_converted_networks_are_kept(images: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -165,23 +159,6 @@ def test_other_code_is_another_network(images: Any, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.slow
-def test_frames_of_several_shapes_in_eight_bits(
-    random_vit_file: Path, rng: np.random.Generator, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setenv("MOTIONVEIL_CACHE", str(tmp_path))
-    examples = rng.integers(0, 256, (2, 64, 96, 3), np.uint8)
-    settings: dict[str, Any] = {"weights": random_vit_file, "short_side": 64, "stride": 8, "engine": "openvino"}
-    encoder = ViTEncoder(**settings, precision="int8", examples=examples)
-    exact = ViTEncoder(**settings, precision="f32")
-    for size in ((64, 96), (96, 64), (64, 64)):
-        frame = rng.integers(0, 256, (1, *size, 3), np.uint8)
-        first, second = encoder(frame).descriptors, exact(frame).descriptors
-        assert (first * second).sum(-1).mean() > 0.99
-    # Ranges of values of somebody's frames are not left behind.
-    assert len(list(tmp_path.iterdir())) == 3
-
-
-@pytest.mark.slow
 def test_the_cache_does_not_grow_for_ever(images: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("MOTIONVEIL_CACHE", str(tmp_path))
     monkeypatch.setattr("motionveil.networks.engine.openvino._MAX_BYTES", 25_000_000)  # three of these networks
@@ -223,56 +200,11 @@ def test_a_cache_that_cannot_be_written_is_done_without(
     assert built.count == 1
 
 
-def test_torch_tensors_stay_tensors(images: Any, exact: Float32Array) -> None:
-    images.flags.writeable = False
-    network = load_network(Built("tensors").source, engine="torch", precision="f32")
-    (found,) = network(torch.tensor(images))
-    assert isinstance(found, torch.Tensor)
-    np.testing.assert_array_equal(found.numpy(), exact)
-    (lower,) = load_network(Built("tensors").source, engine="torch", precision="bf16")(images)
-    assert isinstance(lower, np.ndarray)
-    assert cosines(exact, lower).mean() < 0.01
-
-
-@pytest.mark.slow
-def test_compiled_torch_gives_the_same(images: Any, exact: Float32Array) -> None:
-    network = load_network(Built("compiled").source, engine="torch-compiled", precision="f32")
-    assert "compiled" in network.engine
-    np.testing.assert_allclose(network(images)[0], exact, atol=1e-4)
-
-
-def test_balanced_channels_survive_eight_bits() -> None:
-    """A few channels a hundred times larger than the others would cost all the others their precision."""
-    torch.manual_seed(0)
-
-    def make() -> tuple[nn.LayerNorm, nn.Linear, nn.Module]:
-        torch.manual_seed(0)
-        norm, linear = nn.LayerNorm(64), nn.Linear(64, 32)
-        nn.init.constant_(norm.weight, 1)
-        with torch.no_grad():
-            norm.weight[:3] *= 100
-            linear.weight[:, :3] /= 100
-        module = nn.Sequential(norm, linear).requires_grad_(False)
-        return norm, linear, module
-
-    examples = [np.random.default_rng(0).standard_normal((4, 200, 64)).astype(np.float32)]
-    values = torch.from_numpy(examples[0])
-    expected = make()[2](values)
-    _, _, plain = make()
-    norm, linear, balanced = make()
-    worse = float((quantised(plain, examples)(values) - expected).abs().mean())
-    better = float((quantised(balanced, examples, [(norm, linear)])(values) - expected).abs().mean())
-    assert better < worse / 4
-    assert better < 0.02
-
-
 @pytest.mark.parametrize(
     ("options", "words"),
     [
         ({"engine": "abacus"}, ", ".join(ENGINES)),
         ({"precision": "f8"}, "unknown precision 'f8'"),
-        ({"precision": "int8", "engine": "openvino"}, "needs example frames"),
-        ({"precision": "int8", "engine": "torch"}, "requires the engine openvino"),
         ({"precision": "f16", "engine": "openvino"}, "requires a GPU"),
     ],
 )

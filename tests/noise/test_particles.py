@@ -17,7 +17,7 @@ class Field:
     """A field of particles that gives all of the frame."""
 
     def __init__(self, rng: np.random.Generator) -> None:
-        self.of_particles = ParticleField((HEIGHT, WIDTH), 3.0, np.eye(3, dtype=np.float32), rng, None)
+        self.of_particles = ParticleField((HEIGHT, WIDTH), 3.0, np.eye(3, dtype=np.float32), rng)
 
     def advance(self, flow: Float32Array | None, opacity: Float32Array | None = None) -> Float32Array:
         values, part = self.of_particles.advance(flow, opacity)

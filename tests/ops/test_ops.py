@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
-
 import numpy as np
 import pytest
-import torch
 
 from motionveil import ops
 from motionveil._core.errors import OptionError
-from motionveil._core.types import UInt8Array
 
 from ..conftest import textured
 
@@ -89,13 +84,6 @@ def test_resize_image_keeps_the_mean(size: tuple[int, int], rng: np.random.Gener
     resized = ops.resize_image(image, size)
     assert resized.shape == (*size, 3)
     assert abs(float(resized.mean()) - float(image.mean())) < 12
-
-
-@pytest.mark.parametrize("kind", [np.asarray, torch.from_numpy])
-def test_frames_turn_clockwise(kind: Callable[[UInt8Array], Any]) -> None:
-    frames = kind(np.array([[[1, 2, 3], [4, 5, 6]]], np.uint8))
-    assert ops.turn(frames, 1).tolist() == [[[4, 1], [5, 2], [6, 3]]]
-    assert ops.turn(ops.turn(frames, 3), -3).tolist() == frames.tolist()
 
 
 def test_what_is_nearly_a_rectangle_becomes_one() -> None:

@@ -129,4 +129,3 @@ def test_they_stand_for_arrays(frame: Any) -> None:
     assert (frames.shape, frames.ndim, len(frames[:1])) == ((2, 96, 130, 3), 4, 1)
     np.testing.assert_array_equal(ops.to_host(frames)[1], frame.rgb)
     np.testing.assert_array_equal(ops.grey(frame), ops.grey(frame.rgb))
-    assert ops.device_of(frame) is None

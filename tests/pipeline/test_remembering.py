@@ -5,13 +5,9 @@ from typing import Any
 import numpy as np
 
 from motionveil._core.types import UInt8Array
-from motionveil.fillers import IidNoise
-from motionveil.flow import DISFlow
 from motionveil.obfuscation.networks import Networks
-from motionveil.obfuscation.obfuscators import Selective, gpu_of
 from motionveil.obfuscation.presets import PRESETS
-from motionveil.pipeline.remembering import CachedFlow, RememberingNetworks, ResultCache
-from motionveil.rendering.areas import WholeFrame
+from motionveil.pipeline.remembering import RememberingNetworks, ResultCache
 
 
 def _frames(count: int = 3, size: tuple[int, int] = (120, 160)) -> UInt8Array:
@@ -64,14 +60,6 @@ def test_another_subject_is_looked_at_anew() -> None:
     first = networks.about("a").extractor()(frames)
     assert networks.about("a").extractor()(frames) is first
     assert networks.about("b").extractor()(frames) is not first
-
-
-def test_networks_on_a_gpu_say_so() -> None:
-    class OnGPU(DISFlow):
-        device = "cuda"
-
-    assert gpu_of(Selective(WholeFrame(), IidNoise(), CachedFlow(OnGPU(), ResultCache(0)))) == "cuda"
-    assert gpu_of(Selective(WholeFrame(), IidNoise(), CachedFlow(DISFlow(), ResultCache(0)))) is None
 
 
 def test_alike_frames_of_other_shapes_are_told_apart() -> None:

@@ -230,7 +230,8 @@ def test_the_right_answer_has_no_loss_and_is_decoded_as_the_same_people() -> Non
     assert max(map(float, people_loss(raw, target).values())) < 0.01
     assert float(people_loss(raw.flip(3), target)["boxes"]) > 0.5
     output[1:5] *= REACH
-    np.testing.assert_array_equal(np.tensordot([1, 2], decoded(output, 0.5).masks.round(), 1), truth.who)
+    found = decoded(output, 0.5)
+    np.testing.assert_array_equal(np.tensordot([1, 2], (found[1] * found[2]).round(), 1), truth.who)
 
 
 def test_joints_name_the_parts_of_a_silhouette_and_crowds_are_ignored() -> None:

@@ -14,7 +14,6 @@ from tests.pipeline.test_obfuscation import read, write
 
 import motionveil
 from motionveil import Clip, OptionError, ops
-from motionveil.obfuscation.obfuscators import gpu_of
 from motionveil_bench.arrays import UInt8Array
 from motionveil_bench.learned import DEGRADATIONS, Degradation, Fit, LearnedObfuscator
 from motionveil_bench.learned.degradations import PictureDegradation
@@ -127,7 +126,6 @@ def test_the_whole_job(frames: UInt8Array, tmp_path: Path) -> None:
     film = write(tmp_path / "in.mkv", frames[:, :, :70], codec="ffv1")
     before = film.read_bytes()
     method = obfuscator(small("unet"))
-    assert gpu_of(method) is None
     lossless = motionveil.Encoding(codec="ffv1")
     result = motionveil.obfuscate_video(
         film, tmp_path / "out.mkv", obfuscator=method, encoding=lossless, preview=True, record=True

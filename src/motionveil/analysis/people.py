@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, reduce
+from functools import cache, cached_property, reduce
 
 import numpy as np
 
@@ -14,7 +14,20 @@ from ..networks.boxes import box_iou
 from ..networks.dinov2 import PATCH, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, grid_of, shared_cells, slices, union, united, whole
+from ..scene.scene import (
+    FRINGE,
+    HEAD,
+    Box,
+    Detection,
+    Mask,
+    cropped,
+    grid_of,
+    shared_cells,
+    slices,
+    union,
+    united,
+    whole,
+)
 from .opinion import Opinion, resized
 
 PATCHES = 448  # of a look of DINOv2 at a whole frame
@@ -70,29 +83,39 @@ class PeopleFinder:
         Args:
             frame: (H, W, 3) uint8 RGB.
             places: Boxes in which somebody may be. If nobody is found there, they get a close look.
-            opinion: What DINOv2 saw in neighbouring frames. Then it does not run, nor does the pass at full resolution.
+            opinion: What DINOv2 saw in neighbouring frames. Then there is no pass at full resolution, and DINOv2 runs
+                only if the segmenter needs it.
         """
-        grid, is_thorough = grid_of(*frame.shape[:2]), opinion is None
-        side = min(self.side, round(_MAX_ZOOM * min(frame.shape[:2])))
+        grid, is_thorough, places = grid_of(*frame.shape[:2]), opinion is None, [*places]
         patches = int(np.clip(frame.shape[0] * frame.shape[1] * (_MAX_ZOOM / PATCH) ** 2, 4, PATCHES))
-        opinion = opinion or self._opinion(frame, whole(grid), patches)
-        shares, found = opinion.turns(), list[Detection]()
-        for turn in sorted({0, *np.flatnonzero(shares >= _TURNED).tolist()}, key=lambda turn: -shares[turn]):
-            segmentation = self._segment(frame, whole(grid), turn, side)
-            people = _mixed(segmentation, opinion, whole(grid), self.thresholds)
-            found = _merged(found, people)
-        found = _with_unclaimed(found, opinion, patches, self.thresholds)
-        small = [each for each in found if max(each.cells.shape) < _SMALL * min(grid)]
+        side = min(self.side, round(_MAX_ZOOM * min(frame.shape[:2])))
+        segment = cache(lambda turn: self._segment(frame, whole(grid), turn, side))
+        found, seen = self._everybody(segment, opinion, patches) if opinion else ([], np.zeros(grid, bool))
+        has_looked = opinion is None or _is_in_doubt(found, seen, places)
+        if opinion is None or has_looked:
+            opinion = self._opinion(frame, whole(grid), patches)
+            found, _ = self._everybody(segment, opinion, patches)
+        small = [each for each in found if _is_small(each.box, grid)]
         found, looked = [each for each in found if each not in small], np.zeros((0, 4), np.float32)
         for box in [*(each.box for each in small), *places, *(self._distant(frame) if is_thorough else ())]:
             if box_iou(np.array(box, np.float32), looked).max(initial=0) < 0.4 and not _is_taken(box, found):
                 looked = np.vstack([looked, np.array(box, np.float32)])
-                people, opinion = self._close_look(frame, box, opinion, is_thorough=is_thorough)
+                people, opinion = self._close_look(frame, box, opinion, may_ask=has_looked)
                 found = _merged(found, people)
         found = _merged(found, [each for each in small if each.score >= _SURE])
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= _CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
+
+    def _everybody(
+        self, segment: Callable[[int], Segmentation], opinion: Opinion, patches: int
+    ) -> tuple[list[Detection], Mask]:
+        """The people in a whole frame, and the cells that the segmenter takes for people before DINOv2 objects."""
+        shares, found, seen = opinion.turns(), list[Detection](), np.zeros(opinion.grid, bool)
+        for turn in sorted({0, *np.flatnonzero(shares >= _TURNED).tolist()}, key=lambda turn: -shares[turn]):
+            found = _merged(found, _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds))
+            seen |= resized(segment(turn).person, opinion.grid) >= self.thresholds[1]
+        return _with_unclaimed(found, opinion, patches, self.thresholds), seen
 
     def _opinion(self, frame: UInt8Array, window: Box, patches: int) -> Opinion:
         """Let DINOv2 look at a window; again upright, if most people in it are not."""
@@ -123,9 +146,9 @@ class PeopleFinder:
         return [(left, top, right + 1, bottom + 1) for left, top, right, bottom in boxes.astype(int).tolist()]
 
     def _close_look(
-        self, frame: UInt8Array, box: Box, opinion: Opinion, *, is_thorough: bool
+        self, frame: UInt8Array, box: Box, opinion: Opinion, *, may_ask: bool
     ) -> tuple[list[Detection], Opinion]:
-        """The people in a box, from a crop around it. If that leaves doubt, DINOv2 adds to its opinion."""
+        """The people in a box, from a crop around it. may_ask: whether DINOv2 adds to its opinion in case of doubt."""
         half = max(12, round(_CONTEXT * max(box[2] - box[0], box[3] - box[1]) / 2))
         x, y = (box[0] + box[2]) // 2, (box[1] + box[3]) // 2
         window, inside = grown((x, y, x, y), half, opinion.grid), grown(box, 2, opinion.grid)
@@ -140,13 +163,28 @@ class PeopleFinder:
             ]
 
         people = within(_mixed(segmentation, opinion, window, self.thresholds))
-        is_small = max(box[2] - box[0], box[3] - box[1]) < _SMALL * min(opinion.grid)
-        if is_thorough and is_small and people and all(each.score < _SURE for each in people):
+        if may_ask and _is_small(box, opinion.grid) and people and all(each.score < _SURE for each in people):
             opinion = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
             people = within(_mixed(segmentation, opinion, window, self.thresholds))
             people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
             opinion = opinion if people else opinion.without(inside)
         return people, opinion
+
+
+def _is_small(box: Box, grid: tuple[int, ...]) -> bool:
+    return max(box[2] - box[0], box[3] - box[1]) < _SMALL * min(grid)
+
+
+def _is_in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box]) -> bool:
+    """Whether an opinion from other frames is not enough. Flow can misplace it, so it never has the last word.
+
+    It is not if it overrules the segmenter, or if anybody large is found or expected of whom the segmenter is unsure.
+    """
+    grid = seen.shape[0], seen.shape[1]
+    certain = np.array([each.box for each in found if each.score >= _CERTAIN], np.float32).reshape(-1, 4)
+    large = (box for box in (*places, *(each.box for each in found)) if not _is_small(box, grid))
+    is_overruled = (seen & ~union(found, grid)).mean() > 1 / PATCHES
+    return is_overruled or any(box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1 for box in large)
 
 
 def _crop(frame: UInt8Array, window: Box) -> UInt8Array:

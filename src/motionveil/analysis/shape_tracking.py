@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Literal
 
+import cv2
 import numpy as np
 
 from .. import ops
@@ -69,7 +70,9 @@ class ShapeTracker:
         columns, rows = np.rint(self._positions()[inside]).astype(int).T
         colours = np.ascontiguousarray(frame[rows, columns][None])
         brightness[inside] = colours[0].mean(axis=-1)
-        return brightness, ops.colours_in(colours, np.ones(colours.shape[:2], bool))
+        lab = cv2.cvtColor(colours, cv2.COLOR_RGB2Lab)
+        histogram = cv2.calcHist([lab], [0, 1, 2], None, [4, 16, 16], [0, 256, 64, 192, 64, 192]).ravel()
+        return brightness, np.asarray(histogram / max(1.0, float(histogram.sum())), np.float32)
 
     def _has_same_texture(self, now: Float32Array) -> bool:
         """Whether the brightness of the points correlates with that in the last certain frame."""

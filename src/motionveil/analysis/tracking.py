@@ -57,14 +57,14 @@ class Tracker:
         return replace(keyframe, detections=tuple(detections))
 
     def _update(self, detections: Sequence[Detection], time: float) -> None:
-        """Continue tracks with their detections. Whoever has vanished in somebody else is expected where that one is."""
+        """Continue tracks with their detections. Whoever has vanished in somebody else is expected there."""
         present, hosts = {each.track: each for each in detections}, set[int]()
-        for key, track in self._tracks.items():
-            candidates = () if key in present or track.best < self._tuning.convincing else detections
-            host = max(candidates, key=lambda each: shared_cells(each, track.expected), default=None)
-            if host is not None and hides(host, track.expected, self._tuning):
-                place = replace(host, track=key, colours=track.expected.colours)
-                self._tracks[key] = replace(track, expected=place, until=track.time + self._tuning.join_seconds)
+        for key, lost in self._tracks.items():
+            candidates = () if key in present or lost.best < self._tuning.convincing else detections
+            host = max(candidates, key=lambda each: shared_cells(each, lost.expected), default=None)
+            if host is not None and hides(host, lost.expected, self._tuning):
+                place = replace(host, track=key, colours=lost.expected.colours)
+                self._tracks[key] = replace(lost, expected=place, until=lost.time + self._tuning.join_seconds)
                 hosts.add(host.track)
         for key, each in present.items():
             track, memory = self._tracks.get(key), 1.0 if key in hosts else self._tuning.colour_memory

@@ -8,26 +8,23 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from .. import ops
 from .._core.errors import MotionveilError, OptionError, WeightsError
 from .._core.printable import printable
-from .._core.types import UInt8Array
 from ..flow import DISFlow, FarnebackFlow, FlowEstimator, RAFTFlow
 from ..obfuscation.settings_warnings import weaknesses
 from ..outputs.run_manifest import file_digest, library_versions, plain
-from ..pipeline.runner import Window, first_frames
+from ..pipeline.runner import Window
 from ..selective.templates import GROUPS, default_library
 from ..video import probe, source_name
 from .container import examine
 from .detectors import EVERYBODY, Detector, YuNet
 from .footage import PairReader
-from .identification import CLASSICAL, OWN, Embedding, identify
 from .measures import REPLACED, Measures, measure
 from .method import KnownMethod, clips_of
 from .motion import REFERENCE_FILLERS, motion_kept
 from .reconstruction import ATTACKS, AttackerTraining, Case, Recovery, blank_colour, reconstruct, training_excerpts
 from .report import Pictures, check_place, doubts_of, pictures_of, write_report
-from .verdict import MAX_GAIN, MAX_GAP, judge
+from .verdict import MAX_GAP, judge
 
 OnProgress = Callable[[str, float], None]
 """Called with the name of the current step, and the fraction of it that is done."""
@@ -41,9 +38,6 @@ class Attackers:
         face_weights: YuNet weights; None to look for them in the weights folder.
         detectors: Additional detectors.
         flow_weights: RAFT weights, by name or file, for an additional measure of preserved motion.
-        persons: Images or videos of people who may be in the video, by name.
-        shows: The name of the person who is in the video; None if it is not in `persons`.
-        embeddings: Embeddings to use besides face and appearance.
         train_on: Training videos for the learned attack.
         training: Its training settings.
     """
@@ -51,9 +45,6 @@ class Attackers:
     face_weights: str | Path | None = None
     detectors: Sequence[Detector] = ()
     flow_weights: str | Path | None = None
-    persons: Mapping[str, Sequence[str | Path]] = field(default_factory=dict)
-    shows: str | None = None
-    embeddings: Sequence[Embedding] = ()
     train_on: Sequence[str | Path] = ()
     training: AttackerTraining = field(default_factory=AttackerTraining)
 
@@ -140,9 +131,6 @@ def audit_video(
         if attackers.face_weights is not None:
             raise
         face_detector, no_faces_reason = None, "no face detector weights were given; see --face-weights"
-    persons = {name: _sample_images(paths) for name, paths in attackers.persons.items()}
-    if attackers.shows is not None and attackers.shows not in persons:
-        raise OptionError(f"no person is named {attackers.shows}; choose from those in `persons`, or add them")
     estimators = _flow_estimators(attackers.flow_weights)
     container = examine(output, original)
 
@@ -156,9 +144,6 @@ def audit_video(
             on_progress=partial(report_progress, "detecting people"),
         )
     recoveries = _reconstruct(measures, original, method, attackers, report_progress)
-    report_progress("re-identifying people", 0.0)
-    is_seeded = method is not None and method.seeded
-    identified = _reidentify(recoveries, persons, attackers, face_detector, is_seeded=is_seeded)
     report_progress("measuring motion", 0.0)
     motion = {name: motion_kept(measures.excerpts, each, **options) for name, (each, options) in estimators.items()}
 
@@ -194,7 +179,6 @@ def audit_video(
             "not_run": {} if redetection["face_frames"] else {"faces": no_faces_reason},
         },
         "reading": measures.reading.figures(),
-        "reidentification": identified,
         "reconstruction": {
             name: {"summary": ATTACKS[name].summary, **recovery.figures()} for name, recovery in recoveries.items()
         },
@@ -272,17 +256,6 @@ def _weaknesses(method: KnownMethod | None) -> Sequence[str]:
     return weaknesses(method.preset, hide=hide, strength=method.where.strength, seed=seed)
 
 
-def _sample_images(paths: Sequence[str | Path]) -> list[UInt8Array]:
-    """Sample some images of a person."""
-    pictures: list[UInt8Array] = []
-    for path in paths:
-        frames = first_frames(path, Window(), seconds=10.0, count=12)
-        if frames is None:
-            raise OptionError(f"{path} cannot be read twice; give files as `persons`")
-        pictures += list(frames)
-    return pictures
-
-
 def _reconstruct(
     measures: Measures, original: str | Path, method: KnownMethod | None, attackers: Attackers, on_progress: OnProgress
 ) -> dict[str, Recovery]:
@@ -303,32 +276,3 @@ def _reconstruct(
         except MotionveilError as error:
             case = replace(case, unknown=str(error))
     return reconstruct(case, on_progress=lambda name, share: on_progress(f"attack: {name.replace('_', ' ')}", share))
-
-
-def _reidentify(
-    recoveries: Mapping[str, Recovery],
-    persons: Mapping[str, Sequence[UInt8Array]],
-    attackers: Attackers,
-    face_detector: YuNet | None,
-    *,
-    is_seeded: bool,
-) -> dict[str, Any]:
-    """Run re-identification on the frames that attacks recovered. is_seeded: whether the seed may be known."""
-    shown = recoveries["none"].moments
-    if not shown:
-        return {"not_run": "nothing was replaced completely, so nobody was hidden"}
-    originals = [frame for moments in shown for frame in moments.original]
-    height, width = originals[0].shape[:2]
-    found = {
-        name: [ops.resize_image(frame, (height, width)) for moments in recovery.moments for frame in moments.recovered]
-        for name, recovery in recoveries.items()
-        # Attacks that rerun the method skip late frames. If the seed is secret, they are unrealistic:
-        # they recover outlines, and count only if they recover the core as well.
-        if [moments.indices for moments in recovery.moments] == [moments.indices for moments in shown]
-        and (is_seeded or name not in ("known_seed", "known_noise") or recovery.gain > MAX_GAIN)
-    }
-    faces = None if face_detector is None else [face_detector(frame) for frame in originals]
-    return identify(
-        persons, originals, found.pop("none"), recovered=found, name=attackers.shows or OWN, faces=faces,
-        embeddings=(*CLASSICAL, *attackers.embeddings),
-    )  # fmt: skip

@@ -14,8 +14,6 @@ MAX_GAIN = 1.0  # an attack that gains at most this many dB has failed
 _MAX_LEARNED_GAIN = 3.0  # for trained networks: two baselines differ by up to 2.7 dB on one clip
 _LEAK = 3.0  # minimum gain in dB that reveals identity; twice as much for trained networks
 _MIN_WORST = 0.5  # minimum fraction that must be covered in each frame: one frame is enough to recognise a person
-_MAX_P_VALUE = 0.1  # significance level for a recognition, see `Gallery.recognise`
-_CHANCE_P_VALUE = 0.19  # p-values at or above this count as chance; with five people, one guess in five is right
 
 _HEADLINES: dict[Level, str] = {  # by level, the most severe first
     "leak": "This video should not be released as it is.",
@@ -43,10 +41,7 @@ def judge(report: Mapping[str, Any]) -> dict[str, Any]:
     level = reasons[0][0] if reasons else "note"
     # A positive verdict requires attacks and detection of people: by coverage, and by a second opinion where the
     # encoder still detects them.
-    identified = report["reidentification"]
-    second_opinion = report["redetection"]["face_rate"] is not None or any(
-        _can_judge(row, identified["chance"]) for row in identified.get("embeddings", {}).values()
-    )
+    second_opinion = report["redetection"]["face_rate"] is not None
     is_seen = (report["redetection"]["person_rate"] or 0) > 0.5
     if level == "good" and not (
         _requested(report) and any(_attacks(report)) and (second_opinion or report["how"] or not is_seen)
@@ -96,7 +91,6 @@ def _reasons(report: Mapping[str, Any]) -> Iterator[Reason]:
         yield level, f"words that were replaced in the original can still be read in {rate:.0%} of {frames} frames."
     elif rate is not None:
         yield "good", f"no hidden word can be read in any of {frames} frames."
-    yield from _reidentification(report)
     yield from _reconstruction(report)
 
     revealing = [finding["text"] for finding in report["container"]["findings"] if finding["level"] == "reveals"]
@@ -133,51 +127,6 @@ def _coverage(report: Mapping[str, Any]) -> Iterator[Reason]:
         much = "all" if min(good.values()) > 0.9995 else f"at least {min(good.values()):.1%}"
         when = "in every frame" if report["coverage_stride"] == 1 else "in all examined frames"
         yield "good", f"{', '.join(good)}: {much} of what motionveil's own network found was changed, {when}."
-
-
-def _reidentification(report: Mapping[str, Any]) -> Iterator[Reason]:
-    found = report["reidentification"]
-    for name, row in found.get("embeddings", {}).items():
-        chance, low_rates, uncertain = found["chance"], [], []
-        if not _can_judge(row, chance):
-            continue
-        shown = {"the output": (row["output"], row["luck"], True)}
-        for attack, rate in row["recovered"].items():
-            nearer = report["reconstruction"][attack]["gain"] > 0
-            shown[f"what {_words(attack)} recovered"] = (rate, row["recovered_luck"][attack], nearer)
-        against = f"(chance {chance:.0%}, originals {row['original']:.0%})"
-        for what, (rate, p_value, nearer) in shown.items():
-            if rate is None:
-                continue
-            # Halfway from chance to certainty is a leak, if significant; less may be colour alone.
-            share = (rate - chance) / (1 - chance)
-            # Uninformative crops from one clip are correlated, so they count as one guess.
-            p_value = max(p_value, chance)
-            if share <= 0.25:
-                low_rates.append(rate)
-            elif not nearer or p_value > _CHANCE_P_VALUE:
-                uncertain.append(f"{rate:.0%} of {what}")
-            else:
-                yield (
-                    "leak" if share > 0.5 and p_value <= _MAX_P_VALUE else "weak",
-                    f"by {name}, {rate:.0%} of the images of {what} were assigned to the right one of "
-                    f"{len(found['persons'])} persons {against}; the probability of this by chance is {p_value:.0%}.",
-                )
-        if uncertain:
-            yield (
-                "note",
-                f"by {name}, {', '.join(uncertain)} were assigned to the right person {against}; this may be chance, "
-                "or the attack came no closer to the original; give ten persons to be sure.",
-            )
-        if low_rates:
-            where = "" if len(low_rates) == len(shown) else f" on {len(low_rates)} of {len(shown)} kinds of images"
-            yield "good", f"by {name}, people were recognised in at most {max(low_rates):.0%}{where} {against}."
-
-
-def _can_judge(row: Mapping[str, Any], chance: float) -> bool:
-    """Whether an embedding recognises originals, and distinguishes them from crops that show nobody."""
-    known = row["original"] is not None and (row["original"] - chance) / (1 - chance) > 0.5
-    return known and row["original_luck"] <= _MAX_P_VALUE
 
 
 def _reconstruction(report: Mapping[str, Any]) -> Iterator[Reason]:
@@ -219,14 +168,6 @@ def _not_measured(report: Mapping[str, Any]) -> Iterator[str]:
         yield f"{what}: {reason}"
     if report["reading"]["rate"] is None:
         yield f"reading: {report['reading']['not_run']}"
-    found = report["reidentification"]
-    if "not_run" in found:
-        yield f"re-identification: {found['not_run']}"
-    for name in found.get("blind", ()):
-        yield f"re-identification by {name}: it does not find every given person"
-    for name, row in found.get("embeddings", {}).items():
-        if not _can_judge(row, found["chance"]):
-            yield f"re-identification by {name}: it cannot distinguish the original from crops that show nobody"
     for name, row in report["reconstruction"].items():
         if row["psnr"] is None:
             yield f"{_words(name)}: {row['not_run']}"

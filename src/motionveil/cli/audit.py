@@ -10,21 +10,12 @@ from .._core.errors import OptionError
 from .._core.printable import printable
 from ..audit import Attackers, AttackerTraining, Audit, audit_video
 from ..audit.detectors import ONNXDetector, PeopleDetector
-from ..audit.identification import ONNXEmbedding
 from ..pipeline.runner import Window
 from ..video import source_name
 from .bars import make_bar
 from .groups import PanelCommand, option_set, panel
-from .options import NAMES, OVERWRITE, QUIET, Number, make, parsed, source_of, window_of, window_options
+from .options import NAMES, OVERWRITE, QUIET, Number, make, source_of, window_of, window_options
 from .terminal import say
-
-
-def _person_file(text: str) -> tuple[str, str]:
-    name, _, path = text.partition("=")
-    if not (name and path):
-        raise ValueError(f"{text!r} is not of the form NAME=FILE, such as anna=anna.jpg")
-    return name, path
-
 
 _attacker = panel("Attackers")
 _attacker_options = option_set(
@@ -32,11 +23,6 @@ _attacker_options = option_set(
     _attacker("--detector", "detectors", multiple=True, metavar="FILE|NAME",
               help="Another face detector (ONNX), or a detector of the Hugging Face hub, such as "
               "facebook/detr-resnet-50, which judges whether everybody is covered. Repeatable."),
-    _attacker("--person", "persons", type=parsed("NAME=FILE", _person_file), multiple=True,
-              help="Image or video of a person who may be shown; at least one must not be shown. Repeatable."),
-    _attacker("--shows", metavar="NAME", help="Which --person the original shows."),
-    _attacker("--embedding", "embeddings", multiple=True, metavar="FILE",
-              help="Face recognition network (ONNX). Repeatable."),
     _attacker("--train-on", multiple=True, metavar="VIDEO",
               help="Another video, ideally of many, from which an attacker learns to reverse the method. Repeatable."),
     _attacker("--train-seconds", type=Number(1, 1e6), default=180.0, show_default=True,
@@ -46,15 +32,11 @@ _attacker_options = option_set(
 
 
 def _attackers(options: Mapping[str, Any]) -> Attackers:
-    persons: dict[str, list[str]] = {}
-    for name, path in options["persons"]:
-        persons.setdefault(name, []).append(path)
     detectors = [
         ONNXDetector(name) if name.endswith(".onnx") else PeopleDetector(name) for name in options["detectors"]
     ]
-    embeddings = [ONNXEmbedding(path) for path in options["embeddings"]]
     training = AttackerTraining(seconds=options["train_seconds"])
-    return make(Attackers, options, detectors=detectors, persons=persons, embeddings=embeddings, training=training)
+    return make(Attackers, options, detectors=detectors, training=training)
 
 
 @click.command(name="audit", cls=PanelCommand)

@@ -94,7 +94,7 @@ _options = option_set(
                  help="Also hide rect:X,Y,W,H or polygon:X,Y,X,Y,X,Y… in pixels or percent, optionally only at "
                  "@START-END in seconds. Repeatable."),
     shared.FILLER,
-    click.option("--scene", type=click.Path(path_type=Path), help="The result of: motionveil analyse. No network runs."),
+    click.option("--scene", type=click.Path(path_type=Path), help="From motionveil analyse. No network runs."),
     click.option("--preview", is_flag=True, help="Also write input, opacity and output side by side. Shows the input."),
     click.option("--audit", is_flag=True, help="Then attack it. Writes OUT.audit/report.html, which shows the input."),
     shared.OVERWRITE,
@@ -114,7 +114,8 @@ _options = option_set(
     _coverage("--margin", type=Number(0, 1), help="Grow hidden regions by this fraction of the short side."),
     _coverage("--strength", type=Number(0, 100), default=1.0, show_default=True, help="Scale the opacity."),
     shared.tracking_options,
-    _detection("--recheck", type=Number(0, 1), help="For paper_fast: detect early once motion is lost in this fraction of the frame."),
+    _detection("--recheck", type=Number(0, 1),
+               help="For paper_fast: detect early once motion is lost in this fraction of the frame."),
     shared.MATCH_FIRST,
     panel("Stand-ins")("--same-colours", is_flag=True, default=None, help="Dress all stand-ins alike."),
     _noise("--grain", type=Number(1, 1e5), metavar="PIXELS", help="Grain size of the noise."),

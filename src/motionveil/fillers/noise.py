@@ -117,8 +117,7 @@ class IidNoise(Filler):
 
     def _draw(self, clip: Clip, generator: np.random.Generator) -> DeviceImage:
         statistics = statistics_of(self.statistics)
-        picture = draw_noise(*clip.frames.shape[1:3], grain=self.grain, statistics=statistics, generator=generator)
-        return picture
+        return draw_noise(*clip.frames.shape[1:3], grain=self.grain, statistics=statistics, generator=generator)
 
 
 class StaticNoise(IidNoise):

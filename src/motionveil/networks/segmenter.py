@@ -1,4 +1,4 @@
-"""The embedded segmenter: a small, fast network that separates upright people from each other, and labels their parts."""
+"""The embedded segmenter: a small, fast network that separates upright people, and labels their parts."""
 
 from __future__ import annotations
 

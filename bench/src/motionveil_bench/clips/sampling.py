@@ -15,7 +15,7 @@ from motionveil import OptionError
 from ..arrays import UInt8Array
 from ..copies.preparation import Preparation
 from ..datasets import AnnotatedDataset
-from ..networks.network import Network
+from ..models.network import Network
 from ..records import Record, Split, Task, hash_of
 from ..settings import TypedSettings
 from .frames import Fit, FrameStore, Look, flow_pictures

@@ -20,8 +20,8 @@ from ..evaluation import evaluate
 from ..files import sha256_of
 from ..learned import load_learned
 from ..models import Network, build_network, freeze_trunk, get_network, linear_probe, without_head
-from ..networks.hub import HUB, hub_digest, row_name
-from ..networks.tensorflow_checkpoint import find_table
+from ..models.hub import HUB, hub_digest, row_name
+from ..models.tensorflow_checkpoint import find_table
 from ..records import REHEARSAL, Row, Split, current_commit, hash_of
 from ..training import (
     Fitted,

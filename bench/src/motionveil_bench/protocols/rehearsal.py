@@ -10,7 +10,7 @@ from motionveil import FEATURE_EXTRACTORS
 
 from ..datasets import AnnotatedDataset
 from ..models import get_network
-from ..networks.hub import HUB
+from ..models.hub import HUB
 from ..records import Record, Split, Task
 from .experiment import Experiment
 

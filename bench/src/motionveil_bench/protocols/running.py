@@ -19,7 +19,7 @@ from ..adversarial.learner import Instance
 from ..copies.obfuscations import ORIGINAL
 from ..copies.preparation import Preparation
 from ..datasets import AnnotatedDataset, get_dataset
-from ..networks.hub import HUB, row_name
+from ..models.hub import HUB, row_name
 from ..records import ACTION, Row, append_rows, hash_of, lock_of, read_rows
 from ..training import is_finished
 from .evaluator import Evaluator

@@ -7,12 +7,12 @@ from typing import Any, Literal, NamedTuple, Protocol, cast
 import cv2
 import numpy as np
 
-from .. import ops
-from .._core.errors import WeightsError
-from .._core.types import Float32Array, UInt8Array
-from ..networks.engine import load_network
-from ..networks.features import PartsEncoder
-from ..selective.templates import GROUPS, built_in_library, saliency_maps
+from motionveil import ops
+from motionveil._core.errors import WeightsError
+from motionveil._core.types import Float32Array, UInt8Array
+from motionveil.networks.engine import load_network
+from motionveil.networks.features import PartsEncoder
+from motionveil.selective.templates import GROUPS, built_in_library, saliency_maps
 
 OWN = "the person in the original"
 _FACE = ("forehead", "eyes", "cheek", "lips")
@@ -78,7 +78,7 @@ def _histograms(cells: Any, num_cells: int, bins: Any, num_bins: int, weights: A
     """Square roots of the weighted histograms of all cells, concatenated. cells, bins: per-pixel indices."""
     counts = np.bincount((cells * num_bins + bins).ravel(), weights.ravel(), num_cells * num_bins)
     counts = counts.reshape(num_cells, num_bins)
-    return np.sqrt(counts / np.maximum(counts.sum(axis=1, keepdims=True), 1e-6)).astype(np.float32).ravel()
+    return np.asarray(np.sqrt(counts / np.maximum(counts.sum(axis=1, keepdims=True), 1e-6)), np.float32).ravel()
 
 
 class AppearanceEmbedding(Embedding):
@@ -194,7 +194,7 @@ class PersonFinder:
 def _largest_component(mask: ops.Mask) -> ops.Mask:
     """The largest connected component of a mask (H, W)."""
     count, labels = ops.pieces(mask)
-    return labels == 1 + int(np.bincount(labels.ravel(), minlength=count + 2)[1:].argmax())
+    return np.asarray(labels == 1 + int(np.bincount(labels.ravel(), minlength=count + 2)[1:].argmax()))
 
 
 def _box_around(mask: ops.Mask) -> Place | None:

@@ -10,11 +10,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-
-import motionveil
-from motionveil._core.errors import WeightsError
-from motionveil._core.types import Float32Array, UInt8Array
-from motionveil.audit.identification import (
+from benchmarks.identification import (
     CLASSICAL,
     Crop,
     Embedding,
@@ -26,6 +22,10 @@ from motionveil.audit.identification import (
     _crops,
     identify,
 )
+
+import motionveil
+from motionveil._core.errors import WeightsError
+from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.networks.features import ENCODER_PATH
 
 from ..conftest import textured
@@ -63,7 +63,7 @@ def everywhere(monkeypatch: pytest.MonkeyPatch) -> None:
         inner = np.s_[2:-2, 2:-2]
         return FoundPerson(np.ones(frame.shape[:2], np.float32), inner, inner) if frame.any() else None
 
-    monkeypatch.setattr("motionveil.audit.identification.PersonFinder", lambda: find)
+    monkeypatch.setattr("benchmarks.identification.PersonFinder", lambda: find)
 
 
 @pytest.mark.parametrize("embedding", CLASSICAL, ids=lambda e: e.name)
