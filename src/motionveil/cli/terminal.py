@@ -20,9 +20,7 @@ _SAME = (
 OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _SAME} | {
     "areas": "--area",
     "detectors": "--detector",
-    "embeddings": "--embedding",
     "masks": "--mask",
-    "persons": "--person",
     "scale": "--flow-scale",
 }
 """Parameter → option."""
