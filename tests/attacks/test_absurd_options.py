@@ -34,6 +34,7 @@ TEXTS = (
 )  # fmt: skip
 BASES: dict[str, tuple[str, ...]] = {
     "obfuscate": ("a.png", "-o", "out.png", "--overwrite", "--short-side", "128"),
+    "analyse": ("a.png", "-o", "a.scene", "--overwrite"),
     "people": ("a.png", "-o", "people.png", "--overwrite"),
     "saliency": ("a.png", "-o", "maps", "--overwrite", "--short-side", "128"),
     "export": ("a.png", "-o", "steps", "--overwrite", "--what", "mask", "--short-side", "128"),

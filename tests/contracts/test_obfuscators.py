@@ -11,7 +11,7 @@ from typing import get_args
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import TemplateLibrary, build_obfuscator, ops
 from motionveil._core.types import Clip, Region, UInt8Array
 from motionveil.drawing import write_image
 from motionveil.fillers import FILLERS, Filler, MotionNoise
@@ -198,8 +198,8 @@ def test_seeds_repeat_and_the_default_does_not(name: str, video: UInt8Array) -> 
 
     known = once(9)
     assert np.array_equal(once(9), known)
-    # Only noise is drawn.
-    drawn = hasattr(MADE[name](9), "seed")
+    # Only noise is drawn; the clothes of stand-ins are too, but an area has none.
+    drawn = hasattr(MADE[name](9), "seed") and name != "stand_in"
     assert np.array_equal(once(10), known) is not drawn
     assert np.array_equal(once(None), once(None)) is not drawn
 
@@ -218,7 +218,8 @@ def test_two_videos_at_once(name: str, kind: str, masks: Path, video: UInt8Array
 
 
 def test_secure_covers_the_core_completely(video: UInt8Array) -> None:
-    method = Selective(bright(), MotionNoise(seed=0), DISFlow())
+    library = TemplateLibrary([BRIGHT])
+    method = build_obfuscator(hide="bright", library=library, extractor=BrightnessExtractor(), filler="motion_noise")
     (explained,) = method.explain(clips_of(video))
     for t in range(10):
         assert (explained.opacity[t, 30:66, 25 + 3 * t : 55 + 3 * t] == 1).all(), t

@@ -25,6 +25,7 @@ from ..scene.scene import (
     Track,
     area,
     intersection,
+    shared_cells,
     slices,
     united,
     whole,
@@ -256,11 +257,17 @@ def _followed(
     is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
     has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
     is_there = summary.is_convincing(tuning) and not has_left and now.unchanged[cells].mean() >= tuning.unchanged_share
-    if gap is not None or is_there:
+    if is_there or (gap and (gap[1].time - gap[0].time <= tuning.gap_seconds or _is_behind(place, keyframe, tuning))):
         return now, place
     if abs(keyframe.time - now.time) <= tuning.hold:
         return now, place.as_fringe()
     return None
+
+
+def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
+    """Whether people who are detected leave no more than a sliver of a place visible."""
+    hidden = sum(shared_cells(place, each) for each in keyframe.detections if not each.is_assumed)
+    return bool(hidden >= (1 - tuning.sliver) * np.count_nonzero(place.cells))
 
 
 def _changed(place: Detection, keyframe: Keyframe) -> Mask:

@@ -4,8 +4,8 @@ import logging
 import traceback
 import warnings
 from collections.abc import Sequence
+from functools import cache, partial
 from importlib.metadata import version
-from typing import Any
 
 import click
 
@@ -53,7 +53,8 @@ def run(arguments: Sequence[str]) -> int:
     # -v is accepted before and after the subcommand.
     verbose = not {"-v", "--verbose"}.isdisjoint(arguments)
     arguments = [argument for argument in arguments if argument not in ("-v", "--verbose")]
-    warnings.showwarning = _show_warning
+    warn_once = cache(partial(say, error=True))  # both passes over a video find the same damage
+    warnings.showwarning = lambda message, *_, **__: warn_once(f"motionveil: warning: {message}")
     warnings.simplefilter("always", UserWarning)
     warnings.filterwarnings("ignore", module="PIL")  # warnings about damaged tags, which are irrelevant here
     log = logging.getLogger("motionveil")
@@ -108,7 +109,3 @@ class _TerminalHandler(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         say(f"motionveil: {record.getMessage()}", error=True)
-
-
-def _show_warning(message: Warning | str, category: type[Warning], *rest: Any, **more: Any) -> None:
-    say(f"motionveil: warning: {message}", error=True)

@@ -1,13 +1,16 @@
 """RAFT (Teed and Deng, ECCV 2020) on torch."""
 
+from collections.abc import Callable
 from importlib import import_module
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import numpy as np
+
 from .. import ops
 from .._core.errors import OptionError
 from .._core.types import DeviceImage, Float32Array
-from ..networks.engine import InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
+from ..networks.engine import ModuleSource, load_network, read_checkpoint, require_torch
 from ..networks.weights import WEIGHTS, find_weights, weights_sha256
 from .motion import FlowEstimator
 
@@ -64,9 +67,11 @@ class RAFTFlow(FlowEstimator):
         self._raft = raft.load_raft(read_checkpoint(self.weights), origin=str(self.weights)).requires_grad_(False)
         digest = self._digest = weights_sha256(self.weights)
 
-        def step(name: str, module: Any) -> InferenceNetwork:
+        def step(name: str, module: Any) -> Callable[..., tuple[Any, ...]]:
             source = ModuleSource(f"raft-{name}", f"{digest}:{name}", "motionveil.networks.raft", lambda shapes: module)
-            return load_network(source, engine=engine, precision=precision, threads=threads)
+            network = load_network(source, engine=engine, precision=precision, threads=threads)
+            self.engine = network.engine
+            return lambda *inputs: tuple(map(require_torch().from_numpy, network(*map(np.asarray, inputs))))
 
         self._encode = step("encode", raft.EncodeStep(self._raft))
         self._update = step("update", self._raft.update_block)
@@ -74,7 +79,7 @@ class RAFTFlow(FlowEstimator):
     def __repr__(self) -> str:
         return (
             f"RAFTFlow(weights='{self.weights.name} {self._digest[:16]}', iterations={self.iterations}, "
-            f"scale={self.scale:g}, engine={self._update.engine!r})"
+            f"scale={self.scale:g}, engine={self.engine!r})"
         )
 
     def prepare(self, frame: DeviceImage) -> EncodedFrame:
@@ -93,5 +98,4 @@ class RAFTFlow(FlowEstimator):
         """Flow (h, w, 2) in pixels of the resized frames."""
         with require_torch().inference_mode():
             flow = self._raft.estimate(source.features, target.features, source.size, self.iterations, self._update)
-        found: Float32Array = flow[0].permute(1, 2, 0).contiguous()
-        return found
+        return np.ascontiguousarray(flow[0].permute(1, 2, 0).numpy())

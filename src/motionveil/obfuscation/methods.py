@@ -143,7 +143,9 @@ def build_obfuscator(
     if wanted.published:
         extractor = extractor or networks.extractor(still=still)
         choice = choose_templates(wanted.published, extractor, library=library, frames=frames, strict=settings.strict)
-        saliency = TemplateSaliency(extractor, choice.templates, coverage=settings.coverage)
+        # Saliency that is interpolated between keyframes lets people show through.
+        coverage = replace(settings.coverage, keyframe_every=1) if settings.strict else settings.coverage
+        saliency = TemplateSaliency(extractor, choice.templates, coverage=coverage)
     selection = Selection(
         wanted.where,
         scene if len(missing) < len(wanted.labels) else None,

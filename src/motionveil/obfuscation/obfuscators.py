@@ -10,6 +10,7 @@ from .._core.types import Clip, DeviceFrames, Float32Array, Region
 from ..fillers import Filler
 from ..flow import FlowEstimator, with_motion
 from ..rendering.selection import Selection
+from ..selective.saliency import TemplateSaliency
 from ..selective.template_transfer import Choice
 
 Item = TypeVar("Item")
@@ -75,7 +76,7 @@ class Selective:
         self.region = region
         self.filler = filler
         self.flow = flow
-        self.choice = choice or Choice(())
+        self.choice = choice or Choice(tuple(region.templates) if isinstance(region, TemplateSaliency) else ())
 
     def __repr__(self) -> str:
         return f"Selective({self.region!r}, {self.filler!r}, {self.flow!r})"

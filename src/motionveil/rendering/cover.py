@@ -13,7 +13,7 @@ from .._core.types import Float32Array, Silhouette, UInt8Array
 from ..scene.motion import displacements, grown, moved, source_points
 from ..scene.scene import FRINGE, HEAD, PERSON, Box, Detection, Keyframe, Mask, cropped, shared_cells, slices
 
-_HEAD_MARGIN = 0.2  # relative to the root of the area of a head: hair and ears have the least certain outlines
+_HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
 @dataclass(frozen=True, eq=False)
