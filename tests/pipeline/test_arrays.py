@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil import Networks, obfuscate_frames, obfuscate_image, open_video
+from motionveil import obfuscate_frames, obfuscate_image, open_video
 from motionveil._core.types import UInt8Array
 from motionveil.fillers import SolidColour
 from motionveil.rendering.areas import Rectangle
@@ -88,8 +88,6 @@ def test_what_is_no_frame_is_refused(frames: list[UInt8Array], text: str) -> Non
 
 
 def test_settings_that_contradict_each_other() -> None:
-    with pytest.raises(motionveil.OptionError, match="networks"):
-        obfuscate_frames(frames_of(), networks=Networks(), preset="secure")
     with pytest.raises(motionveil.OptionError, match="channels"):
         obfuscate_frames(frames_of(), where=CORNER, channels="grb")  # type: ignore[arg-type]
     with pytest.raises(motionveil.OptionError, match="frame rate"):

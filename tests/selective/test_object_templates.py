@@ -130,7 +130,7 @@ def test_show_warns_of_a_match_that_is_too_weak_to_be_hidden(
 ) -> None:
     picture = scene(rng, box=None)
     library = TemplateLibrary([make_object_template("ball", picture, [Point(28, 44)], ColourExtractor())])
-    for module in ("cli.template", "obfuscation.factory"):
+    for module in ("cli.template", "obfuscation.methods"):
         monkeypatch.setattr(f"motionveil.{module}.default_library", lambda: library)
     monkeypatch.setattr("motionveil.cli.template.ViTEncoder.of", lambda _: ColourExtractor())
     if is_faint:

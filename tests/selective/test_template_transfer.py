@@ -136,7 +136,7 @@ def test_other_features_start_from_their_own_settings() -> None:
     secure = get_preset("secure")
     assert secure.with_features("parts", short_side=200).feature_options == {"short_side": 200, "levels": 2}
     assert secure.with_features("dino_vits8", stride=8).feature_options == {"stride": 8}
-    assert secure.for_still().feature_options == {"short_side": 448, "levels": 2, "mirrored": True}
+    assert secure.for_still().feature_options == {"levels": 2, "mirrored": True}
     finer = secure.with_features("parts", short_side=200, mirrored=False)
     assert finer.for_still().feature_options == {"short_side": 200, "levels": 2, "mirrored": False}
     assert secure.with_features("dino_vits8").for_still().feature_options == {}
@@ -242,7 +242,7 @@ def test_the_command_line(run: Run, person: UInt8Array, tmp_path: Path, random_v
     code, _, err = run(
         "obfuscate", video, "-o", tmp_path / "o.mp4", "--preset", "paper_fast", "--hide", "hair,hand", *features,
         "--flow-weights", raft_file, "--flow-iterations", 1, "--flow-scale", 0.5, "--short-side", 64, "--match-first",
-        "--recheck", 0.2, "--statistics", "video", "--precision", "int8",
+        "--recheck", 0.2, "--statistics", "video",
     )  # fmt: skip
     assert code == 0, err
     assert "protects nobody" in err

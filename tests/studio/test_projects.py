@@ -21,6 +21,7 @@ from ..cli.test_commands import Run, run
 from ..pipeline.test_obfuscation import read, write
 from ..pipeline.test_shape_following import scene
 from .conftest import AREA, ONLY_AN_AREA, Start, Visitor, files_in, moving
+from .test_cast import people_in
 
 __all__ = ["run"]
 
@@ -195,6 +196,7 @@ def test_what_is_nobody_is_left_out(studio: Visitor, thing: Path) -> None:
     """A template finds the thing; where it was clicked as nobody, it stays visible from the time on it was found."""
     project = studio.upload(thing)
     place = f"/api/projects/{project['id']}"
+    people_in(studio, project)
     answer = studio.ask(f"{place}/false", "POST", {"x": 2, "y": 2, "time": 0.6})
     assert answer.status == 422
     assert "nothing is hidden there" in answer.json["error"]

@@ -435,7 +435,7 @@ def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> Floa
     cosines = grid.descriptors @ vectors.T
     if any(template.is_object for template in templates):
         begin, full = np.array([template.span for template in templates], np.float32).T
-        cosines = (cosines - begin) / full - begin
+        cosines = (cosines - begin) / (full - begin)
     return ops.as_float32(cosines.clip(0, 1).swapaxes(1, 3).swapaxes(2, 3))
 
 
