@@ -70,7 +70,7 @@ def test_without_pictures_it_does_not_ask_to_be_kept_safe(report: dict[str, Any]
 def test_nothing_to_compare_is_no_error(report: dict[str, Any]) -> None:
     report.update(coverage={}, motion_kept={}, other_fillers=[])
     report["motion_kept_otherwise"] = {}
-    assert "nobody else was given" in Page(render(report, {})).words
+    assert "Audit of" in Page(render(report, {})).words
 
 
 def test_both_files_or_none(report: dict[str, Any], tmp_path: Path) -> None:

@@ -58,12 +58,12 @@ def test_a_file_in_place_of_a_command(
     assert "motionveil obfuscate FILE" in complain(monkeypatch, capsys, str(video))
 
 
-def test_ten_options_come_first() -> None:
+def test_few_options_come_first() -> None:
     """An option that is new belongs into a panel, unless most people need it."""
     assert isinstance(obfuscate, PanelCommand)
     title, options = next(iter(obfuscate.panels(click.Context(obfuscate)).items()))
     assert title == "Options"
-    assert len(options) == 10
+    assert len(options) == 11
     assert {"output", "hide", "preview"} <= {option.name for option in options}
 
 

@@ -88,6 +88,8 @@ def test_what_is_no_frame_is_refused(frames: list[UInt8Array], text: str) -> Non
 
 
 def test_settings_that_contradict_each_other() -> None:
+    with pytest.raises(motionveil.OptionError, match="networks"):
+        motionveil.obfuscate_video("in.mp4", "out.mp4", networks=motionveil.Networks(), preset="secure")
     with pytest.raises(motionveil.OptionError, match="channels"):
         obfuscate_frames(frames_of(), where=CORNER, channels="grb")  # type: ignore[arg-type]
     with pytest.raises(motionveil.OptionError, match="frame rate"):

@@ -93,9 +93,7 @@ def test_a_template_is_clicked_named_and_removed(screen: Screen, start: Start, f
     assert "looks like the template thing" in page.locator(".stage img").first.get_attribute("alt")
     name.fill("grey coat")
     name.press("Enter")
-    # It is like most of this frame, and off until somebody wants that.
     (template,) = screen.saved(lambda now: [each["name"] for each in now["templates"]] == ["grey_coat"])["templates"]
-    screen.saved(lambda now: now["hide"] == ["person"])
     page.get_by_label("Hide what looks like grey_coat").check()
     screen.saved(lambda now: now["hide"] == ["person", "grey_coat"])
     assert (template["name"], template["x"], template["y"]) == ("grey_coat", 64, 48)

@@ -62,7 +62,8 @@ def test_what_is_shown_before_is_what_is_made(studio: Visitor, juggler: Path, tm
     (tmp_path / "made.mp4").write_bytes(studio.ask(f"{place}/runs/{run['id']}/result").body)
     made, _ = read(tmp_path / "made.mp4")
     before, _ = read(played)
-    np.testing.assert_array_equal(made, before)
+    assert np.abs(made.astype(int) - before).mean() < 3  # the excerpt passes through RGB
+    assert np.abs(made[5].astype(int) - before[5])[body].mean() < 3
     assert np.abs(made[5].astype(int) - results["only"])[body].mean() < 12
 
 

@@ -83,15 +83,15 @@ def test_few_frames(tmp_path: Path, name: str, codec: str | None, count: int) ->
 
 @pytest.mark.parametrize(("name", "codec"), [(name, codec) for name, codec, _ in FILES])
 @pytest.mark.parametrize("size", [(67, 65), (66, 65), (67, 66)])
-def test_odd_sizes_are_kept(tmp_path: Path, name: str, codec: str | None, size: tuple[int, int]) -> None:
+def test_odd_sizes_are_padded(tmp_path: Path, name: str, codec: str | None, size: tuple[int, int]) -> None:
     frames = np.stack([cv2.resize(picture(96, 128), size)] * 3).astype(np.uint8)
     notice = write(tmp_path / name, frames, Encoding(codec=codec))
     back, _, info = read(tmp_path / name)
-    assert (info.width, info.height) == size
-    assert np.abs(back.astype(int) - frames).mean() < 6
-    is_444 = info.pixel_format == "yuv444p"
-    assert (notice is not None) == is_444
-    assert not is_444 or f"{size[0]}x{size[1]} is odd" in str(notice)
+    is_padded = (info.width, info.height) != size
+    assert not is_padded or (info.width, info.height) == tuple(each + each % 2 for each in size)
+    assert np.abs(back[:, : size[1], : size[0]].astype(int) - frames).mean() < 6
+    assert info.pixel_format != "yuv444p"
+    assert (notice is not None) == is_padded
 
 
 @pytest.mark.parametrize(("height", "matrix", "tag"), [(96, 6, 6), (720, 1, 1)])
