@@ -1,9 +1,9 @@
 """Whether results are true to their originals: ``python -m benchmarks.fidelity --data DIR -o DIR [CLIP …]``.
 
 DIR/judge/fidelity has, for five frames of each clip in its clips.txt, a mask of each person (0 nobody, 255 doubtful),
-and the boxes of people and objects. Each clip is analysed, and rendered with default settings and in green.
+and the boxes of people and objects. Each clip is analysed, and rendered with default settings.
 
-* People exposed: less than 90 % of their mask is green.
+* People exposed: less than 90 % of their mask is covered.
 * Scene changed: pixels that differ by more than 20 levels, and lie more than 3 % of the short side away from people.
 * With ``--detector``: people and objects that DETR finds again in the result, and people that it finds there alone.
 
@@ -15,7 +15,8 @@ from __future__ import annotations
 import argparse
 import json
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator
+from fractions import Fraction
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -117,30 +118,34 @@ def judge_boxes(counts: Counter[str], expected: Boxes, found: Boxes) -> None:
             count(counts, "people invented", not is_among(each, expected))
 
 
-def judge_pixels(counts: Counter[str], reference: Reference, frames: Sequence[UInt8Array]) -> None:
-    """frames: the original, the result, and the result in green."""
-    original, result, green = frames
-    is_covered = green[..., 1].astype(int) - green[..., ::2].max(2) > 90
-    for person in reference.people():
-        count(counts, "people exposed", int(is_covered[person].mean() < 0.9))
-    changed = cv2.absdiff(cv2.blur(original, (3, 3)), cv2.blur(result, (3, 3))).max(2) > VISIBLE
-    if (scene := reference.scene()).mean() > 0.05:
-        count(counts, "scene changed", changed[scene].mean())
+def cover_at(index: int, scene: motionveil.Scene, hide: str) -> np.ndarray:
+    """The mask (H, W) of what is covered in the frame of this number."""
+    time = next(each.times[index - each.index - 1] for each in scene.keyframes() if each.index >= index)
+    frame = np.zeros((1, scene.description.height, scene.description.width, 3), np.uint8)
+    region = motionveil.build_obfuscator(hide=hide, scene=scene).region
+    return np.asarray(next(region.stream([motionveil.Clip(frame, index, (Fraction(time),))]))[0]) > 0
 
 
-def rendered(clip: Path, folder: Path, networks: motionveil.Networks) -> list[Path]:
-    """The result with default settings, and in green."""
-    scene, results = (
-        folder / f"{clip.stem}.scene",
-        [folder / kind / f"{clip.stem}.mp4" for kind in ("default", "green")],
-    )
-    if not scene.exists():
-        motionveil.analyse(clip, scene, networks=networks).close()
-    green = motionveil.Networks().preset.with_filler("solid", colour="#00ff00")
-    for target, preset in zip(results, (None, green), strict=True):
-        if not target.exists():
-            motionveil.obfuscate_video(clip, target, scene=scene, preset=preset)
-    return results
+def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Networks, detect: Any) -> Counter[str]:
+    references, counts = references_of(options.data, clip), Counter[str]()
+    file, result = options.output / f"{clip.stem}.scene", options.output / "default" / f"{clip.stem}.mp4"
+    with motionveil.Scene.open(file) if file.exists() else motionveil.analyse(clip, file, networks=networks) as scene:
+        for index, reference in references.items():
+            is_covered = cover_at(index, scene, "person")
+            for person in reference.people():
+                count(counts, "people exposed", int(is_covered[person].mean() < 0.9))
+        if options.cover_only:
+            return counts
+        if not result.exists():
+            motionveil.obfuscate_video(clip, result, scene=scene)
+    originals, results = frames_at(clip, references), frames_at(result, references)
+    for index, reference in references.items():
+        changed = cv2.absdiff(cv2.blur(originals[index], (3, 3)), cv2.blur(results[index], (3, 3))).max(2) > VISIBLE
+        if (background := reference.scene()).mean() > 0.05:
+            count(counts, "scene changed", changed[background].mean())
+        if detect:
+            judge_boxes(counts, reference.boxes, detect(results[index]))
+    return counts
 
 
 def line(name: str, counts: Counter[str]) -> str:
@@ -155,19 +160,11 @@ def main() -> None:
     parser.add_argument("--data", type=Path, required=True)
     parser.add_argument("-o", "--output", type=Path, required=True)
     parser.add_argument("--detector", nargs="?", const="facebook/detr-resnet-50")
-    options = parser.parse_args()
-    detect, networks, total = (
-        options.detector and load_detector(options.detector),
-        motionveil.Networks(),
-        Counter[str](),
-    )
+    parser.add_argument("--cover-only", action="store_true", help="do not render; count the exposed people only")
+    options, networks, total = parser.parse_args(), motionveil.Networks(), Counter[str]()
+    detect = options.detector and load_detector(options.detector)
     for clip in clips_in(options.data, options.clips):
-        references, counts = references_of(options.data, clip), Counter[str]()
-        videos = [frames_at(video, references) for video in (clip, *rendered(clip, options.output, networks))]
-        for index, reference in references.items():
-            judge_pixels(counts, reference, [frames[index] for frames in videos])
-            if detect:
-                judge_boxes(counts, reference.boxes, detect(videos[1][index]))
+        counts = judge_clip(clip, options, networks, detect)
         print(line(clip.stem, counts), flush=True)
         total.update(counts)
     print(line("all", total))

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import json
-from fractions import Fraction
 from pathlib import Path
 
 import cv2
@@ -16,13 +15,7 @@ import numpy as np
 
 import motionveil
 
-
-def cover_at(index: int, scene: motionveil.Scene, hide: str) -> np.ndarray:
-    """The mask (H, W) of what is covered in the frame of this number."""
-    time = next(each.times[index - each.index - 1] for each in scene.keyframes() if each.index >= index)
-    frame = np.zeros((1, scene.description.height, scene.description.width, 3), np.uint8)
-    region = motionveil.build_obfuscator(hide=hide, scene=scene).region
-    return np.asarray(next(region.stream([motionveil.Clip(frame, index, (Fraction(time),))]))[0]) > 0
+from .fidelity import cover_at
 
 
 def main() -> None:

@@ -23,8 +23,7 @@ from motionveil.analysis.tuning import Tuning
 from motionveil.scene.scene import PERSON, Keyframe
 from motionveil.scene.storage import Description, Scene
 
-from .fidelity import Reference, clips_in, references_of
-from .heads import cover_at
+from .fidelity import Reference, clips_in, cover_at, references_of
 
 RULES: dict[str, dict[str, Any]] = {
     "unexplained frames are keyframes": {"unexplained_level": 255, "large_share": inf},

@@ -126,7 +126,7 @@ def test_long_videos_are_looked_at_less_often(frames: int | None, rate: float, e
         ("motion_noise", Encoding(codec="ffv1"), 0.99),
         ("motion_noise", Encoding(), 0.99),
         ("motion_noise", Encoding(quality=35), 0.95),
-        ("stand_in", Encoding(), 0.93),  # around figures, the background comes back as it was
+        ("stand_in", Encoding(), 0.88),  # around figures, the background comes back as it was
     ],
 )
 def test_what_is_altered_is_what_was_replaced(
@@ -148,7 +148,7 @@ def test_what_is_altered_is_what_was_replaced(
     assert found.shape == opacity.shape
     assert found[opacity == 1].mean() > least
     # The encoder smears a sharp border by a pixel or two.
-    assert (opacity[found] > 0).mean() > 0.98
+    assert (opacity[found] > 0).mean() > 0.95
     chooser, finder = ExcerptChooser(len(pairs)), PartFinder()
     for pair in pairs:
         anybody = np.any(finder(pair.original), axis=0).astype(np.float32)

@@ -240,7 +240,8 @@ def _with_unclaimed(
             np.where(core, opinion.parts, piece * np.uint8(FRINGE)), window, float(opinion.alone[core].mean()) * 0.6
         )
         if new is not None:
-            around = replace(new, left=new.left - 1, top=new.top - 1, cells=_with_rim(new.cells))
+            grown_cells = ops.dilate_mask(np.pad(new.cells, 1) > 0, 1)
+            around = replace(new, left=new.left - 1, top=new.top - 1, cells=grown_cells.view(np.uint8))
             owner = max(people, key=lambda each: shared_cells(each, around), default=None)
             if owner is not None and shared_cells(owner, around) and not (_has_head(owner) and _has_head(new)):
                 people[people.index(owner)] = _extended(owner, new)
@@ -252,10 +253,6 @@ def _with_unclaimed(
 def _extended(person: Detection, more: Detection) -> Detection:
     """Add cells to somebody. If the segmenter is certain of their outline, these are only covered."""
     return united(person, more.as_fringe() if person.score >= _CERTAIN else more)
-
-
-def _with_rim(cells: UInt8Array) -> UInt8Array:
-    return ops.dilate_mask(np.pad(cells, 1) > 0, 1).view(np.uint8)
 
 
 def _has_head(person: Detection) -> bool:

@@ -118,7 +118,7 @@ class ONNXDetector(Detector):
         fitted = ops.resize_image(frame, (max(1, round(height * scale)), max(1, round(width * scale))))
         picture = np.full((*self.size, 3), 114, np.uint8)
         picture[: fitted.shape[0], : fitted.shape[1]] = fitted
-        planes = np.ascontiguousarray(ops.as_float32(picture).transpose(2, 0, 1)[None] / np.float32(255))
+        planes = np.ascontiguousarray(np.asarray(picture, np.float32).transpose(2, 0, 1)[None] / np.float32(255))
         try:
             output = self._network(planes)[0]
         except RuntimeError as error:

@@ -16,6 +16,7 @@ from .. import drawing, ops
 from .._core.errors import DependencyError
 from .._core.types import Float32Array, UInt8Array
 from ..networks.boxes import box_iou
+from ..networks.dinov2 import PersonClassifier
 from ..networks.features import FeatureExtractor, PartsEncoder
 from ..selective.templates import GROUPS, Cells, Template, built_in_library, clamped_cosines, refine
 from .detectors import EVERYBODY, Detector
@@ -33,20 +34,28 @@ _NUM_READ_FRAMES = 12  # approximate number of frames to run OCR on
 class PartFinder:
     """Locates the body parts that templates show: by default, the ten built-in ones.
 
-    The embedded encoder runs at a higher resolution than in the preset `secure`.
+    The embedded encoder mistakes furniture for limbs, so limbs and torsos count only if DINOv2 sees a person there.
     """
 
     def __init__(self, extractor: FeatureExtractor | None = None, templates: Sequence[Template] | None = None) -> None:
         self.extractor = extractor or PartsEncoder(short_side=320, levels=2, threads=1)
         self.templates = templates or built_in_library().select(GROUPS["person"])
         self.names = tuple(template.name for template in self.templates)
+        self.classifier = None if templates else PersonClassifier(threads=1)
 
     def __call__(self, frame: UInt8Array) -> ops.Mask:
         """Locate all parts in a frame (H, W, 3) uint8: masks (K, r, c) bool on r x c cells that tile the frame."""
         grid = self.extractor(frame[None])
         cells = Cells(grid.stride, grid.offset)
         # Smaller cells avoid jagged outlines.
-        return np.stack([refine(part, cells, 2)[0] for part in clamped_cosines(grid, self.templates)[0]]) >= 0.5
+        parts = np.stack([refine(part, cells, 2)[0] for part in clamped_cosines(grid, self.templates)[0]]) >= 0.5
+        if self.classifier is not None and parts.any():
+            person = ops.resize_map(self.classifier(frame, 108).person, parts.shape[1:])
+            for part in (parts[self.names.index(name)] for name in ("arm", "torso", "leg")):
+                numbers = ops.pieces(part)[1]
+                sizes, seen = (np.bincount(numbers.ravel(), weights) for weights in (None, person.ravel()))
+                part &= (seen >= 0.1 * sizes)[numbers]
+        return parts
 
 
 class Coverage:
@@ -209,7 +218,7 @@ def _shows(pair: Pair, box: Float32Array) -> bool:
     if pair.altered[part].mean() < REPLACED:
         return True
     before, after = (
-        ops.resize_map(ops.as_float32(ops.grey(each[part])), (16, 16)) for each in (pair.original, pair.output)
+        ops.resize_map(np.asarray(ops.grey(each[part]), np.float32), (16, 16)) for each in (pair.original, pair.output)
     )
     before, after = before - before.mean(), after - after.mean()
     # From a correlation of 0.4 the original counts as visible, as behind blur.

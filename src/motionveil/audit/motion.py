@@ -54,7 +54,7 @@ def motion_kept(
 
 def _filled(excerpt: Excerpt, name: str) -> UInt8Array:
     """The excerpt's original with the altered area replaced by a filler."""
-    opacity = ops.as_float32(np.stack([closed(mask) for mask in excerpt.altered]))
+    opacity = np.asarray(np.stack([closed(mask) for mask in excerpt.altered]), np.float32)
     clip = Clip(excerpt.original, excerpt.start, excerpt.pts, opacity=opacity)
     (filling,) = make_filler(name, seed=0).stream([clip])
     return ops.stack([ops.blend(*each) for each in zip(excerpt.original, filling, opacity, strict=True)])

@@ -14,7 +14,7 @@ _MAX_LINE_LENGTH = 2000  # characters
 _SAME = (
     "audio", "colours", "detector", "end", "engine", "features", "filler", "flow", "frame_rate", "hide", "inverse",
     "match_first", "metadata", "method", "name", "objects", "overwrite", "precision", "preset", "preview", "resume",
-    "seed", "segmenter", "size", "start", "statistics", "strict", "train_on", "whole_frame",
+    "seed", "size", "start", "statistics", "strict", "train_on", "whole_frame",
 )  # fmt: skip
 """Parameters whose options have the same name."""
 OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _SAME} | {

@@ -106,8 +106,8 @@ class _Scene:
         if what is not None:
             opacity = ops.resize_map((what > 0).astype(np.float32), self._size)
         # Binarise the figures: confidence values would leak information about the original.
-        shape = ops.smooth(ops.as_float32(opacity >= 0.5), _OUTLINE * side)
-        shape = ops.smooth(ops.as_float32(shape >= 0.5), max(0.7, _EDGE * side / 480))
+        shape = ops.smooth(np.asarray(opacity >= 0.5, np.float32), _OUTLINE * side)
+        shape = ops.smooth(np.asarray(shape >= 0.5, np.float32), max(0.7, _EDGE * side / 480))
         seconds = 0.0 if self._last_pts is None else float(pts - self._last_pts)
         self._last_pts = pts
         if flow is None:
@@ -124,7 +124,7 @@ class _Scene:
                 self._light = self._lighting(own, camera, seconds)
         if self._settings.light:
             resting: DeviceImage = self._resting
-            strength = ops.zeros(self._size) + _AT_REST
+            strength = np.zeros(self._size, np.float32) + _AT_REST
             if heads is not None:
                 of_heads = ops.smooth(ops.resize_map(heads, self._size), _OUTLINE * side)
                 resting = ops.blend(resting, self._head, of_heads)

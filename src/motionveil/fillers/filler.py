@@ -105,7 +105,7 @@ class MeanFill(Filler):
 
         def fill(frame: UInt8Array, opacity: Float32Array) -> UInt8Array:
             weights = opacity if opacity.any() else opacity + 1
-            return np.full_like(frame, np.rint(np.tensordot(weights, ops.as_float32(frame), 2) / weights.sum()))
+            return np.full_like(frame, np.rint(np.tensordot(weights, np.asarray(frame, np.float32), 2) / weights.sum()))
 
         for clip in clips:
             yield _filled(clip, fill)

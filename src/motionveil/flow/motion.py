@@ -54,7 +54,7 @@ class FlowEstimator(Protocol):
 
 def _signature(frame: DeviceImage) -> Float32Array:
     """A small, smoothed luma image to compare whole frames, (36, 48) float32."""
-    return ops.smooth(ops.as_float32(ops.resize_grey(frame, _SIGNATURE_SIZE)), 1.0)
+    return ops.smooth(np.asarray(ops.resize_grey(frame, _SIGNATURE_SIZE), np.float32), 1.0)
 
 
 def _is_cut(before: Float32Array, now: Float32Array) -> bool:
@@ -96,7 +96,7 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
         for frame, now in zip(clip.frames, signatures, strict=True):
             if before is not None and now.std() < _BLANK:
                 # Blank frames and flashes do not start a scene; their flow is zero.
-                flows.append(ops.zeros((1, 1, 2)))
+                flows.append(np.zeros((1, 1, 2), np.float32))
                 continue
             prepared = estimator.prepare(frame)
             is_first = before is None or _is_cut(before, now)

@@ -53,7 +53,7 @@ class _Descriptors:
     """The tokens of one block, scaled to unit length."""
 
     def __init__(self, network: InferenceNetwork) -> None:
-        self._network, self.engine, self.device, self.digest = network, network.engine, network.device, network.digest
+        self._network, self.engine, self.digest = network, network.engine, network.digest
 
     def __call__(self, *inputs: Any) -> tuple[Any, ...]:
         (tokens,) = self._network(*inputs)

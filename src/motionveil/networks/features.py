@@ -188,7 +188,7 @@ class PartsEncoder:
         if len(parts) == 1:
             return self._run(images)
         shape = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE)
-        descriptors, certainty = ops.zeros((*shape, self.channels)), ops.zeros(shape)
+        descriptors, certainty = np.zeros((*shape, self.channels), np.float32), np.zeros(shape, np.float32)
         for tile, padded in parts:
             results = self._run(images[index_of(padded, MULTIPLE)])
             for whole, result in zip((descriptors, certainty), results, strict=True):

@@ -76,7 +76,7 @@ class NoiseField:
         table = table_of(PALETTES[palette])
         self._table = None if table is None else table
         self._middle, self._half = (255 * np.array(each, np.float32) for each in (statistics.mean, statistics.std))
-        blank = ops.resize_image(self._coloured(ops.zeros((1, 1, 1))), (height, width))
+        blank = ops.resize_image(self._coloured(np.zeros((1, 1, 1), np.float32)), (height, width))
         self._blank: DeviceImage = blank if planar is None else ops.as_planar(blank, planar)
 
     def advance(

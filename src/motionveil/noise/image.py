@@ -134,7 +134,7 @@ class AccumulatedTransport:
 
     def __init__(self, size: tuple[int, int], generator: np.random.Generator) -> None:
         self.size, self.generator = size, generator
-        self.displacement = ops.zeros((*size, 2))
+        self.displacement = np.zeros((*size, 2), np.float32)
         self.next_displacement: Float32Array | None = None
         self.age = 0
 
@@ -163,13 +163,13 @@ class AccumulatedTransport:
     def _random_offset(self) -> Float32Array:
         """Displacements (h, w, 2) to one random position of the noise."""
         offset = np.asarray(self.generator.random(2) * self.size[::-1], np.float32)
-        return ops.zeros((*self.size, 2)) + offset
+        return np.zeros((*self.size, 2), np.float32) + offset
 
     def _propagate(self, displacement: Float32Array, flow: Float32Array) -> tuple[Float32Array, float]:
         """Displacements moved with the flow and relaxed, and the fraction of the frame that was distorted."""
         propagated = ops.warp(displacement, flow) + flow
         largest, smallest = stretch(propagated[::_COARSE, ::_COARSE], float(_COARSE))
-        distorted_cells = ops.as_float32((largest > _LIMIT) | (smallest < 1 / _LIMIT))
+        distorted_cells = np.asarray((largest > _LIMIT) | (smallest < 1 / _LIMIT), np.float32)
         distorted = float(distorted_cells.mean())
         if distorted:
             softness = ops.resize_map(ops.smooth(ops.dilate(distorted_cells, 1), 0.7), self.size)[..., None]
@@ -183,7 +183,7 @@ def stretch(displacement: Float32Array, spacing: float) -> tuple[Float32Array, F
     Noise is compressed above 1 and stretched below. spacing: distance between samples of the displacement in pixels.
     """
     # The displacement is extrapolated as constant beyond the border.
-    dx, dy = (ops.zeros(displacement.shape) for _ in range(2))
+    dx, dy = (np.zeros(displacement.shape, np.float32) for _ in range(2))
     dx[:, :-1] = (displacement[:, 1:] - displacement[:, :-1]) / spacing
     dy[:-1] = (displacement[1:] - displacement[:-1]) / spacing
     a, b, c, d = 1 + dx[..., 0], dy[..., 0], dx[..., 1], 1 + dy[..., 1]

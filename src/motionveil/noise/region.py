@@ -42,7 +42,7 @@ def _extrapolated(weighted: Float32Array, weight: Float32Array) -> Float32Array:
     """
     height, width = weight.shape
     if min(height, width) <= 3:
-        around = ops.zeros(weighted.shape) + weighted.sum((0, 1)) / weight.sum()
+        around = np.zeros(weighted.shape, np.float32) + weighted.sum((0, 1)) / weight.sum()
     else:
         half = (-(-height // 2), -(-width // 2))
         wider = _extrapolated(ops.resize_map(weighted, half), ops.resize_map(weight, half))

@@ -67,11 +67,6 @@ def to_host(array: Any) -> npt.NDArray[Any]:
     return array.rgb if isinstance(array, Planar | PlanarFrames) else np.asarray(array)
 
 
-def zeros(shape: tuple[int, ...]) -> Float32Array:
-    """An array of float32 zeros."""
-    return np.zeros(shape, np.float32)
-
-
 def pixel_grid(height: int, width: int) -> Float32Array:
     """(height, width, 2) float32: the coordinates (x, y) of each pixel."""
     grid = np.empty((height, width, 2), np.float32)
@@ -111,11 +106,6 @@ def stack(arrays: Sequence[Any]) -> DeviceArray[Any]:
 def mirror(frames: Array) -> Array:
     """Mirror (T, h, w, ...) left to right."""
     return cast(Array, np.ascontiguousarray(frames[:, :, ::-1]))
-
-
-def as_float32(values: Any) -> Float32Array:
-    """Convert to float32."""
-    return values.astype(np.float32)
 
 
 def as_uint8(values: Any) -> UInt8Array:

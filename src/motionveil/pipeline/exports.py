@@ -158,7 +158,7 @@ def write_export(
                     if flows is not None and flows[index] is None:
                         without_flow.append(number)
                     if flows is not None and "flow" in export.what:
-                        motion = ops.zeros((*frame.shape[:2], 2))
+                        motion = np.zeros((*frame.shape[:2], 2), np.float32)
                         if (known := flows[index]) is not None:
                             motion = ops.resize_flow(ops.to_host(known), frame.shape[:2])
                         path = results.path("flow", number, f".{export.flow_format}")

@@ -132,7 +132,7 @@ def obfuscate_video(
     if obfuscator is not None and any(setting is not None for setting in described):
         raise OptionError("give either an obfuscator, or what to hide and how, not both")
     if preset is not None and networks is not None:
-        raise OptionError("give either a `preset`, or `networks`, which have their own")
+        raise OptionError("give either a preset, or networks, which have their own")
     # Fillers that are passed as objects may require arrays.
     planar = obfuscator is None and (filler is None or isinstance(filler, str))
     planar = planar and not Target.parse(target).has_full_colour(encoding)

@@ -39,7 +39,7 @@ class WholeFrame:
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity 1 everywhere."""
-        return (1 + ops.zeros(clip.frames.shape[:3]) for clip in clips)
+        return (1 + np.zeros(clip.frames.shape[:3], np.float32) for clip in clips)
 
 
 class Shape:

@@ -245,7 +245,7 @@ class Selection:
         self, clip: Clip, hidden: Sequence[Float32Array], inside: Sequence[Float32Array], spared: Sequence[Float32Array]
     ) -> Clip:
         """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
-        where, nothing = self.where, ops.zeros(clip.frames.shape[:3])
+        where, nothing = self.where, np.zeros(clip.frames.shape[:3], np.float32)
         opacity = ops.greatest([*hidden, nothing if clip.opacity is None else clip.opacity])
         opacity = nothing + 1 if where.whole_frame else 1 - opacity if where.inverse else opacity
         if self.on_ground:

@@ -48,7 +48,7 @@ def propagated(last: Float32Array, flows: Sequence[Float32Array | None], key: Fl
     """
     size = (key.shape[0], key.shape[1])
     steps = [ops.resize_flow(flow, size) for flow in flows if flow is not None] if len(flows) > 1 else []
-    grid, to_last = ops.pixel_grid(*size), [ops.zeros((*size, 2))]
+    grid, to_last = ops.pixel_grid(*size), [np.zeros((*size, 2), np.float32)]
     to_key = to_last.copy()
     for forwards, backwards in zip(steps[:-1], steps[:0:-1], strict=True):
         to_last.append(ops.warp(to_last[-1], forwards) + forwards)
@@ -85,6 +85,6 @@ class InvalidFlow:
         places = ops.pixel_grid(*size) + flow
         x, y = places[..., 0], places[..., 1]
         outside = (x < -0.5) | (x > width - 0.5) | (y < -0.5) | (y > height - 0.5)
-        now = ops.as_float32((error > 0.01 * ((flow**2).sum(-1) + (back**2).sum(-1)) + 0.5) | outside)
+        now = np.asarray((error > 0.01 * ((flow**2).sum(-1) + (back**2).sum(-1)) + 0.5) | outside, np.float32)
         self._map = now if self._map is None else ops.greatest([ops.warp(self._map, flow), now])
         return float(self._map.mean())

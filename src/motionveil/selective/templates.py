@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, cast, get_args, overload
+from typing import Any, Literal, NamedTuple, cast, get_args
 
 import numpy as np
 import platformdirs
@@ -436,7 +436,7 @@ def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> Floa
     if any(template.is_object for template in templates):
         begin, full = np.array([template.span for template in templates], np.float32).T
         cosines = (cosines - begin) / (full - begin)
-    return ops.as_float32(cosines.clip(0, 1).swapaxes(1, 3).swapaxes(2, 3))
+    return np.asarray(cosines.clip(0, 1).swapaxes(1, 3).swapaxes(2, 3), np.float32)
 
 
 def combine(maps: Float32Array, how: Combine) -> Float32Array:
@@ -493,10 +493,6 @@ def background(saliency: Float32Array) -> float:
     return min(float(np.floor(np.median(saliency) * 20) / 20), 0.95)
 
 
-@overload
-def saliency_maps(frame: UInt8Array, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array: ...
-@overload
-def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array: ...
 def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array:
     """Compute one saliency map per template, (K, H, W) float32 in [0, 1].
 

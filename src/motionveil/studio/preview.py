@@ -133,7 +133,7 @@ class Previewer:
         original = clips[-1].frames[-1]
         times = float(clips[0].pts[0]), float(clips[-1].pts[-1])
         if _active(settings, *times).hides_nothing:
-            return drawing.overlay(original, ops.zeros(original.shape[:2])), original
+            return drawing.overlay(original, np.zeros(original.shape[:2], np.float32)), original
         networks = self._networks if settings.make_preset().tracks_people else self._published(settings.preset)
         with ops.single_threaded():
             *_, last = method_for(source, settings, *times, cast, networks).explain(iter(clips))

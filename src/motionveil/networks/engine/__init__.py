@@ -30,7 +30,6 @@ class InferenceNetwork(Protocol):
     """A network ready to run. One object may be called from several threads."""
 
     engine: str  # description, for instance "openvino 2026.1 CPU bf16"
-    device: str  # torch device name, such as "cpu"
     digest: str  # hash of the weights and everything else that defines the network
 
     def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:

@@ -53,8 +53,6 @@ class OpenVINONetwork:
     recent ones are kept. Items are processed one at a time, which is as fast on a CPU and takes less memory.
     """
 
-    device = "cpu"
-
     def __init__(self, source: ModuleSource | FileSource, precision: str, threads: int | None) -> None:
         openvino = import_openvino()
         self._source, self._core = source, openvino.Core()
