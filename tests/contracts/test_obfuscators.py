@@ -219,7 +219,8 @@ def test_two_videos_at_once(name: str, kind: str, masks: Path, video: UInt8Array
 
 def test_secure_covers_the_core_completely(video: UInt8Array) -> None:
     library = TemplateLibrary([BRIGHT])
-    method = build_obfuscator(hide="bright", library=library, extractor=BrightnessExtractor(), filler="motion_noise")
+    preset = PRESETS["secure"].with_features("dino_vits8").with_filler("motion_noise")
+    method = build_obfuscator(hide="bright", preset=preset, library=library, extractor=BrightnessExtractor())
     (explained,) = method.explain(clips_of(video))
     for t in range(10):
         assert (explained.opacity[t, 30:66, 25 + 3 * t : 55 + 3 * t] == 1).all(), t

@@ -63,7 +63,7 @@ def test_settings_that_weaken() -> None:
     assert "omit --hold" in said(replace(SECURE, coverage=replace(coverage, hold=0)))
     assert "saliency of 0.9" in said(replace(SECURE, coverage=replace(coverage, thresholds=(0.28, 0.9))))
     assert "grain of 1 pixels" in said(SECURE.with_filler("motion_noise", grain=1))
-    assert "embedded encoder only" in said(SECURE.with_features("dino_vits8"))
+    assert "tracks nobody" in said(SECURE.with_features("dino_vits8"))
     assert "omit --seed" in said(SECURE, seed=1)
     assert "voices" in said(SECURE, encoding=Encoding(audio="keep"))
     assert "omit --metadata keep" in said(SECURE, encoding=Encoding(metadata="keep"))

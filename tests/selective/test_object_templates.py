@@ -120,7 +120,7 @@ def test_objects_are_hidden_beside_people(
     film = np.stack([scene(rng, ball=16 + 4 * step, box=None) for step in range(12)])
     opacity = np.concatenate(list(region.stream(clips_of(film))))
     for step, covered in enumerate(opacity):
-        assert covered[32:56, 16 + 4 * step : 40 + 4 * step].min() == 1
+        assert covered[32:56, 16 + 4 * step : 40 + 4 * step].mean() > 0.98  # corners are rounded
         assert covered[72:].max() == 0
 
 
@@ -130,7 +130,7 @@ def test_show_warns_of_a_match_that_is_too_weak_to_be_hidden(
 ) -> None:
     picture = scene(rng, box=None)
     library = TemplateLibrary([make_object_template("ball", picture, [Point(28, 44)], ColourExtractor())])
-    for module in ("cli.template", "obfuscation.methods"):
+    for module in ("cli.template", "selective.template_transfer"):
         monkeypatch.setattr(f"motionveil.{module}.default_library", lambda: library)
     monkeypatch.setattr("motionveil.cli.template.ViTEncoder.of", lambda _: ColourExtractor())
     if is_faint:

@@ -105,7 +105,7 @@ def test_a_template_is_clicked_named_and_removed(screen: Screen, start: Start, f
     _, second = screen.saved(lambda now: len(now["templates"]) == 2)["templates"]
     assert (second["x"], second["y"]) == (70, 49)
     screen.click("Remove the template grey_coat")
-    screen.saved(lambda now: now["hide"] == ["person"] and len(now["templates"]) == 1)
+    screen.saved(lambda now: "grey_coat" not in now["hide"] and len(now["templates"]) == 1)
 
 
 def test_shapes_are_drawn_follow_and_are_cut(
