@@ -158,7 +158,7 @@ def tracks_of(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Tra
     for number, person in people.items():
         for key, time in person.contacts.items():
             other = summaries[key].number if key in summaries else 0
-            if other not in (0, number) and similarity(colours[number], colours[other]) >= tuning.same_colours:
+            if other not in (0, number) and similarity(colours[number], colours[other]) >= tuning.rival_colours:
                 rivals[number][other] = rivals[other][number] = min(time, rivals[number].get(other, time))
     for one, two in combinations(people.values(), 2):
         is_apart = one.end < two.start or two.end < one.start

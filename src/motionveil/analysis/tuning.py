@@ -34,7 +34,8 @@ class Tuning:
     still_seconds: float = 1.0  # for which it must be seen, to say so
     join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
     join_distance: float = 1.0  # between them, in their heights
-    same_colours: float = 0.85  # similarity of two pieces of one track, and of people who cannot be told apart
+    same_colours: float = 0.85  # similarity of two pieces of one track
+    rival_colours: float = 0.9  # similarity of people from which `other_colours` would not reveal an exchange
     similar_colours: float = 0.7  # similarity of people at different times who may be the same
     other_colours: float = 0.05  # by which a detection must fit another track better, to be in doubt
     gap_seconds: float = 1.0  # longest gap in a track that is interpolated
