@@ -17,15 +17,6 @@ from motionveil import drawing, ops
 
 IMAGES = Path(__file__).resolve().parent.parent / "docs" / "images"
 FILM, BEGIN, END = "pexels_gym.mp4", 8.0, 11.6
-MOMENTS = {
-    "asl/help.mkv": 1.0,
-    "people_entering_768x432.mp4": 60.0,
-    "bedroom.mp4": 2.0,
-    "juggle_720p.mp4": 2.0,
-    "pexels_gym.mp4": 9.0,
-    "pexels_pose.mp4": 2.0,
-}
-"""Clip → second that is shown."""
 Frames = list[npt.NDArray[np.uint8]]
 
 
@@ -41,19 +32,13 @@ def before_and_after(path: Path, start: float, end: float, size: int) -> tuple[F
 
 
 def main() -> None:
-    """Write the picture of the demo, a short film, and a sheet of scenes before and after."""
+    """Write the picture of the demo, and a short film before and after."""
     sheet = motionveil.read_picture("demo/astronaut_veiled.sheet.png")
     drawing.write_image(IMAGES / "demo.jpg", sheet[: sheet.shape[0] // 2])
     clips = Path(sys.argv[1])
     pairs = zip(*before_and_after(clips / FILM, BEGIN, END, 360), strict=True)
     first, *rest = [Image.fromarray(np.vstack(pair)).resize((560, 630)) for pair in list(pairs)[::2]]
     first.save(IMAGES / "stand_ins.webp", save_all=True, append_images=rest, duration=80, loop=0, quality=45, method=6)
-    tiles = []
-    for name, time in MOMENTS.items():
-        originals, results = before_and_after(clips / name, max(0, time - 0.8), time + 0.1, 360)
-        tiles.append([("", originals[-3]), ("", results[-3])])
-    rows = [("", [*one, *other]) for one, other in zip(tiles[::2], tiles[1::2], strict=True)]
-    drawing.write_image(IMAGES / "scenes.jpg", drawing.contact_sheet(rows, height=220))
 
 
 if __name__ == "__main__":

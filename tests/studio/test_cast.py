@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import io
-import time
 import zipfile
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 import pytest
@@ -18,19 +16,7 @@ from motionveil.studio.cast import Cast
 from ..analysis import world
 from ..pipeline.test_obfuscation import read, write
 from .conftest import ONLY_AN_AREA, Visitor, moving
-from .test_projects import picture
-
-
-def people_in(studio: Visitor, project: Any) -> Any:
-    """The list, once everybody was looked for."""
-    place = f"/api/projects/{project['id']}"
-    assert studio.ask(f"{place}/people", "POST").status == 202
-    end = time.monotonic() + 300
-    while (found := studio.ask(place).json["people"]) == "unknown":
-        assert time.monotonic() < end
-        time.sleep(0.05)
-    assert found == "found"
-    return studio.ask(f"{place}/people").json
+from .test_projects import people_in, picture
 
 
 def test_what_is_shown_before_is_what_is_made(studio: Visitor, juggler: Path, tmp_path: Path) -> None:

@@ -21,9 +21,20 @@ from ..cli.test_commands import Run, run
 from ..pipeline.test_obfuscation import read, write
 from ..pipeline.test_shape_following import scene
 from .conftest import AREA, ONLY_AN_AREA, Start, Visitor, files_in, moving
-from .test_cast import people_in
 
 __all__ = ["run"]
+
+
+def people_in(studio: Visitor, project: Any) -> Any:
+    """The list, once everybody was looked for."""
+    place = f"/api/projects/{project['id']}"
+    assert studio.ask(f"{place}/people", "POST").status == 202
+    end = time.monotonic() + 300
+    while (found := studio.ask(place).json["people"]) == "unknown":
+        assert time.monotonic() < end
+        time.sleep(0.05)
+    assert found == "found"
+    return studio.ask(f"{place}/people").json
 
 
 def picture(data: bytes) -> Any:

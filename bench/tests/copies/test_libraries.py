@@ -91,7 +91,7 @@ def test_templates_are_found_once_for_all_videos(
     monkeypatch.setattr(libraries, "with_found", find)
     preparation, sources = _preparation(actors, tmp_path, paper)
     for source in sources[:2]:
-        assert _region(preparation, source) == "TemplateSaliency(hair, torso)"
+        assert _region(preparation, source) == "Selection(TemplateSaliency(hair, torso))"
     again, _ = _preparation(actors, tmp_path, paper)
     again.method("mine", sources[2])
     assert find.asked == [24 * 4]  # type: ignore[attr-defined]
@@ -102,7 +102,7 @@ def test_parts_that_are_seen_nowhere_end_nothing(
 ) -> None:
     monkeypatch.setattr(libraries, "with_found", _seen("torso"))
     preparation, sources = _preparation(actors, tmp_path, paper)
-    assert _region(preparation, sources[0]) == "TemplateSaliency(torso)"
+    assert _region(preparation, sources[0]) == "Selection(TemplateSaliency(torso))"
     preparation.own["hair"] = replace(paper, where=Where(hide=("hair",)))
     assert _region(preparation, sources[0], "hair") == "Nothing()"
     assert preparation.prepare(sources[0], "hair").exists()
@@ -170,7 +170,7 @@ def test_an_own_template_hides_by_the_embedded_encoder(actors: Procedural, tmp_p
     library = read_library(_own(tmp_path, "logo"))
     found = read_selective({"hide": ["logo"]}, "a table", library)
     method = found.make(found.networks(), lambda: None, library)
-    assert repr(method.region) == "TemplateSaliency(logo)"
+    assert repr(method.region) == "Selection(logo)"
 
 
 def test_videos_are_taken_from_all_over() -> None:

@@ -64,7 +64,7 @@ def test_other_features_have_options_of_their_own() -> None:
     other = _read(preset="paper_fast", features="dino_vits16", feature_options={"engine": "torch"}).preset
     assert (other.features, other.feature_options) == ("dino_vits16", {"engine": "torch"})
     assert other.flow_options == {"scale": 0.5}
-    assert _read(feature_options={"levels": 1}).preset.feature_options == {"short_side": 448, "levels": 1}
+    assert _read(feature_options={"levels": 1}).preset.feature_options == {"levels": 1}
 
 
 def test_flow_weights_stand_in_for_others() -> None:
@@ -89,7 +89,7 @@ def test_masks_from_a_folder(actors: Procedural, tmp_path: Path) -> None:
     assert isinstance(method, Selective)
     region = method.region
     assert getattr(region, "where").inverse  # noqa: B009
-    assert "MaskVideo" in repr(region)
+    assert getattr(region, "where").masks  # noqa: B009
     with open_source(preparation.prepare(sources[0], "mine")) as shown:
         frames = next(iter(shown)).frames
     assert frames[:, :, 20:].max() < 40 < frames[:, :, :12].max()

@@ -190,7 +190,7 @@ class Selection:
         frames = [] if self.live is None else [scene_frames(self.live(copies.pop(), recent))]
         streams = [[region.stream(copies.pop()) for region in group] for group in groups]
         choice = _Choice(where, self.scene.tracks if self.scene is not None and self.scene.tracks else recent)
-        for index, clip in enumerate(own):
+        for index, clip in enumerate(replace(each, opacity=None) for each in own):
             if index == 0 and self.scene is not None:
                 frames.append(scene_frames(self.scene.keyframes(float(clip.pts[0]))))
                 choice.pick_before(float(clip.pts[0]), self.scene, (clip.frames.shape[1], clip.frames.shape[2]))
