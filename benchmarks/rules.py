@@ -30,7 +30,7 @@ RULES: dict[str, dict[str, Any]] = {
     "tracks wait, and are looked for closely": {"patience": 0.0},
     "colours count in tracking": {"colour_weight": 0.0},
     "confident detections are matched first": {"confident": 0.0},
-    "what never moves and never convinces is dropped": {"still_seconds": inf},
+    "what never moves and never convinces is dropped": {"still_speed": 0.0},
     "pieces of a track are joined": {"join_seconds": 0.0},
     "gaps are interpolated": {"gap_seconds": 0.0},
     "an unchanged place stays covered": {"unchanged_share": inf},

@@ -84,7 +84,8 @@ class Silhouette(NamedTuple):
         grid: The (rows, columns) of the whole grid.
         shares: (h, w) float32, how certainly each cell shows them, from 0 to 1.
         parts: (h, w) uint8: from 1, the index of one of `BODY_PARTS`; 0 outside.
-        keypoints: (22, 3) float32 in cells, see `Detection`; None if unknown.
+        keypoints: See `Detection`.
+        head: See `Detection`.
     """
 
     number: int
@@ -93,6 +94,7 @@ class Silhouette(NamedTuple):
     shares: Float32Array
     parts: UInt8Array
     keypoints: Float32Array | None = None
+    head: Float32Array | None = None
 
 
 @dataclass(frozen=True, repr=False)
@@ -109,6 +111,7 @@ class Clip:
         what: For each frame, the `Part` that each cell shows, (h, w) uint8 on a grid that spans the frame; None if
             unknown.
         people: For each frame, the people who are hidden; None if they were not looked for.
+        plates: For each frame that begins a shot, its background from later frames, see `future_plates`.
 
     Raises:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
@@ -121,6 +124,7 @@ class Clip:
     opacity: Float32Array | None = None
     what: tuple[UInt8Array | None, ...] | None = None
     people: tuple[tuple[Silhouette, ...], ...] | None = None
+    plates: tuple[UInt8Array | None, ...] | None = None
 
     def __post_init__(self) -> None:
         if self.frames.ndim != 4 or self.frames.shape[3] != 3 or self.frames.dtype != np.uint8:

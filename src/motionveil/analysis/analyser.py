@@ -13,15 +13,16 @@ import numpy as np
 from .. import ops
 from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, UInt8Array
-from ..networks.pose import PoseEstimator
+from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import FRINGE, PERSON, Box, Detection, Keyframe, Mask, Track, union
 from ..scene.storage import Scene
-from .keyframes import Frame, changes, frames_of, owners_of, places_of, stretches_of, unexplained
-from .landmarks import with_colours, with_keypoints
+from .keyframes import Frame, changes, frames_of, gestures, owners_of, places_of, stretches_of, unexplained
+from .landmarks import with_colours, with_landmarks
 from .opinion import Opinion
 from .people import PeopleFinder, joined_at_seam
 from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
+from .smoothing import smoothed
 from .things import BoxDetector, ThingFinder, boxes_on_grid
 from .tracking import Tracker
 from .tuning import Tuning
@@ -45,7 +46,7 @@ class Analyser:
 
     Attributes:
         people: Finds people; None if they are not needed.
-        pose: Finds their joints.
+        landmarks: Finds their joints, fingers and heads.
         second: A second detector of people.
         things: Find everything else.
         every: The largest distance between keyframes, in frames.
@@ -53,7 +54,7 @@ class Analyser:
     """
 
     people: PeopleFinder | None
-    pose: PoseEstimator | None = None
+    landmarks: LandmarkEstimator | None = None
     second: BoxDetector | None = None
     things: Sequence[ThingFinder] = ()
     tuning: Tuning = field(default_factory=Tuning)
@@ -133,7 +134,9 @@ class Analyser:
             return unexplained(both[index], [(each.frame.grey, each.owners, flow) for each, flow in sides], self.tuning)
 
         # A millisecond allows for rounded times.
-        is_long = last.frame.time - first.frame.time > self.tuning.keyframe_seconds + 1e-3 or len(frames) > self.every
+        seconds = last.frame.time - first.frame.time - 1e-3
+        is_long = seconds > self.tuning.keyframe_seconds or len(frames) > self.every
+        is_long |= seconds > self.tuning.gesture_seconds and gestures(first.detections, last.detections)
         checks = {} if is_long else {index: check(index) for index in range(len(both))}
         index = len(frames) // 2
         if checks and not any(is_gone for _, is_gone in checks.values()):
@@ -157,8 +160,8 @@ class Analyser:
             people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
             people += _overlooked(boxes, union(people, grid))
             picture = ops.resize_image(image, grid)
+            people = people if self.landmarks is None else with_landmarks(people, image, grid, self.landmarks)
             people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
-            people = [each if self.pose is None else with_keypoints(each, picture, self.pose) for each in people]
         things = [each for finder in self.things for each in finder(image)]
         return _Look(frame, opinion, (*people, *things), owners_of(people, grid))
 
@@ -170,7 +173,7 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
-    forwards = carried(keyed(scene.keyframes(), summaries), summaries, tuning)
+    forwards = smoothed(carried(keyed(scene.keyframes(), summaries), summaries, tuning), tuning.hold)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {
         "tracks": [*tracks_of(summaries, tuning).values()],

@@ -12,6 +12,7 @@ import numpy as np
 from .. import ops
 from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
+from ..scene.keypoints import HANDS, size_of_hand
 from ..scene.motion import FLOW_STEPS, sampled, source_points, warped
 from ..scene.scene import Box, Detection, Mask, grid_of, slices
 from .tuning import Tuning
@@ -102,6 +103,25 @@ def unexplained(frame: Frame, neighbours: Sequence[Neighbour], tuning: Tuning) -
         is_large = 4 * before >= tuning.large_share * owners.size
         is_gone |= bool((after < (1 - tuning.abrupt_share) * before)[is_large].any())
     return cv2.morphologyEx(new.view(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)) > 0, is_gone
+
+
+def gestures(first: Sequence[Detection], last: Sequence[Detection]) -> bool:
+    """Whether a hand in one of two keyframes is not within its own size in the other: flow cannot follow fingers."""
+    hands = [
+        [
+            each.keypoints[hand]
+            for each in found
+            if each.keypoints is not None
+            for hand in HANDS
+            if each.keypoints[hand].any()
+        ]
+        for found in (first, last)
+    ]
+    return any(
+        all(np.linalg.norm((hand - other)[:, :2], axis=1).max() > size_of_hand(hand) for other in others)
+        for own, others in (hands, hands[::-1])
+        for hand in own
+    )
 
 
 def owners_of(people: Sequence[Detection], grid: tuple[int, int]) -> UInt8Array:

@@ -1,56 +1,283 @@
-"""What describes a detected person besides their mask: the colours of their clothes, and their joints."""
+"""What describes a person besides their mask: the colours of their clothes, their joints, fingers and head.
+
+Nothing is kept that contradicts their silhouette.
+"""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import islice, product
 
 import cv2
 import numpy as np
+from scipy.optimize import linear_sum_assignment
 
 from .. import ops
-from .._core.types import Float32Array, UInt8Array
-from ..networks.pose import PoseEstimator, Square
-from ..scene.scene import HEAD, Detection, slices
+from .._core.types import BODY_PARTS, Float32Array, UInt8Array
+from ..networks.landmarks import LandmarkEstimator, Pose, Square
+from ..scene.keypoints import BODY, ELBOW, HANDS, INDEX, KEYPOINTS, PINKY, VISIBLE, WRIST, Head, reach_of, unit
+from ..scene.motion import grown
+from ..scene.scene import FRINGE, HEAD, Detection, Mask, cropped, slices, united, whole
 
-_LARGE = 0.2  # of the short side: smaller people get no joints
-_ROOM = 1.25  # side of the square around a person, relative to the person
-_FITTING = 0.8  # share of the visible joints that must lie on the mask
-_BODY = 11  # the first joint that is not part of the face
+_BODY_SIZE = 0.2  # of the short side, from which people get joints
+_FACE_SIZE, _HAND_SIZE = 24, 22  # in pixels, from which faces and hands get landmarks
+_FITTING = 0.8  # share of the visible landmarks that must lie on the mask
+_AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
+_FACE = 11  # the number of joints of the pose network that lie in the face
+_CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
+_FACE_PART, _HAND_PART, _ARM_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm"))
+_TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
 
 def with_colours(person: Detection, picture: UInt8Array) -> Detection:
     """Set the colours of somebody, given the frame on the grid, (rows, columns, 3) uint8 RGB."""
     # Coarse in lightness, finer in hue. The most saturated colours share the outermost bins.
-    lab = (
-        cv2.cvtColor(picture[slices(person.box)], cv2.COLOR_RGB2Lab).clip((0, 64, 64), (255, 191, 191)).astype(np.uint8)
-    )
-    counts = cv2.calcHist([lab], [0, 1, 2], person.silhouette.view(np.uint8), [4, 16, 16], [0, 256, 64, 192, 64, 192])
+    lab = cv2.cvtColor(picture[slices(person.box)], cv2.COLOR_RGB2Lab).clip((0, 64, 64), (255, 191, 191))
+    mask = person.silhouette.view(np.uint8)
+    counts = cv2.calcHist([lab.astype(np.uint8)], [0, 1, 2], mask, [4, 16, 16], [0, 256, 64, 192, 64, 192])
     return replace(person, colours=np.sqrt(counts.ravel() / max(1.0, float(counts.sum())), dtype=np.float32))
 
 
-def with_keypoints(person: Detection, picture: UInt8Array, estimator: PoseEstimator) -> Detection:
-    """Set the keypoints of somebody who is large enough and has a head, unless they contradict the mask."""
-    head = np.argwhere(np.isin(person.cells, HEAD))
-    if max(person.cells.shape) < _LARGE * min(picture.shape[:2]) or not len(head):
-        return person
-    corner = np.array([person.left, person.top], np.float32)
-    joints, confidence = estimator(picture, _square(person, head[:, ::-1].astype(np.float32), corner))
-    visible = joints[(joints[:, 2] > 0.5) & ((joints[:, :2] >= 0) & (joints[:, :2] < picture.shape[1::-1])).all(1)]
-    around = ops.dilate_mask(np.pad(person.cells > 0, 4), 2)
-    columns, rows = (visible[:, :2] - corner + 4).clip(0, np.array(around.shape[::-1]) - 1).astype(int).T
-    fits = confidence > 0.5 and len(visible) > 0 and around[rows, columns].mean() >= _FITTING
-    return replace(person, keypoints=joints[_BODY:]) if fits else person
+def with_landmarks(
+    people: Sequence[Detection], frame: UInt8Array, grid: tuple[int, int], estimator: LandmarkEstimator
+) -> list[Detection]:
+    """Set the keypoints and heads of the people in a frame (H, W, 3) uint8 RGB, and refine their silhouettes."""
+    scale = min(2.0, frame.shape[0] / grid[0])
+    finder = _Finder(estimator, ops.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid)
+    people, heads = _with_faces(people, finder.faces(people), grid)
+    return [
+        finder.described(each, heads.get(index), [other for other in people if other is not each])
+        for index, each in enumerate(people)
+    ]
 
 
-def _square(person: Detection, head: Float32Array, corner: Float32Array) -> Square:
-    """The square in which somebody is upright, given the cells (n, 2) of their head as x and y from their corner."""
-    size = np.array(person.cells.shape[::-1])
-    upwards = head.mean(0) - np.argwhere(person.silhouette).mean(0)[::-1]
-    angle = float(np.rint(np.arctan2(upwards[0], -upwards[1]) / (np.pi / 2)) * np.pi / 2)
+def _with_faces(
+    people: Sequence[Detection], faces: Sequence[Float32Array], grid: tuple[int, int]
+) -> tuple[list[Detection], dict[int, Head]]:
+    """Give each face (468, 3) wholly to one person. Returns the people, and the heads of some by their indices.
+
+    A face that lies in nobody's silhouette is somebody whom the other networks missed. One that may be either of two
+    people's stays both of theirs.
+    """
+    people, outlines = [*people], [_outline(face, grid) for face in faces]
+    shared, affinity = np.zeros((2, len(faces), len(people)))
+    for (row, outline), (column, person) in product(enumerate(outlines), enumerate(people)):
+        inside, head = outline[slices(person.box)], np.isin(person.cells, HEAD)
+        shared[row, column] = (inside & person.silhouette).sum() / max(1, outline.sum())
+        # Whoever has a head elsewhere is less likely to own it.
+        affinity[row, column] = shared[row, column] * (1 + (inside & head).sum()) / (1 + head.sum())
+    pairs = zip(*linear_sum_assignment(affinity, maximize=True), strict=True)
+    owners = {row: column for row, column in pairs if shared[row, column] > 0.1}
+    for row, outline in enumerate(outlines):
+        face = cropped(outline * np.uint8(_FACE_PART), whole(grid), _CONFIRMED)
+        if face is not None and row in owners:
+            others = np.any([each for each in outlines if each is not outline], 0)
+            claimed = ops.dilate_mask(outline, 0.1 * np.sqrt(outline.sum())) & ~others
+            for column, person in enumerate(people):
+                is_rival = column not in owners.values() and affinity[row, column] > 0.7 * affinity[row, owners[row]]
+                people[column] = person if column == owners[row] or is_rival else _without(person, claimed)
+            rim = cropped(claimed * np.uint8(FRINGE), whole(grid), 0.0) or face
+            people[owners[row]] = united(united(people[owners[row]], face), rim)
+        elif face is not None and shared[row].sum() < 0.5:
+            owners[row] = len(people)
+            people.append(face)
+    return people, {column: _head_of_face(faces[row]) for row, column in owners.items()}
+
+
+def _outline(face: Float32Array, grid: tuple[int, int]) -> Mask:
+    outline = np.zeros(grid, np.uint8)
+    cv2.fillConvexPoly(outline, cv2.convexHull(np.rint(face[:, :2]).astype(np.int32)), 1)
+    return outline.view(bool)
+
+
+def _without(person: Detection, mask: Mask) -> Detection:
+    """Somebody without their cells in a mask (rows, columns), unless these are all that they have."""
+    cells = person.cells * ~mask[slices(person.box)]
+    return replace(person, cells=cells) if ((cells > 0) & (cells != FRINGE)).any() else person
+
+
+@dataclass(frozen=True)
+class _Finder:
+    """Finds landmarks in one image, which has `scale` pixels per cell. All coordinates are in cells."""
+
+    estimator: LandmarkEstimator
+    image: UInt8Array
+    scale: float
+    grid: tuple[int, int]
+
+    def faces(self, people: Sequence[Detection]) -> list[Float32Array]:
+        """The landmarks (468, 3) of each large face."""
+        size = np.array(self.image.shape[1::-1], np.float32)
+        is_filled = any(np.isin(each.cells, HEAD).sum() > 0.4 * np.prod(self.grid) for each in people)
+        squares = self.estimator.faces(self.image, Square((size - 1) / 2, float(size.max()) * (1 + 2 * is_filled)))
+        found = (self._face(square) for square in squares if square.side >= 1.5 * _FACE_SIZE)
+        return [face for face in found if face is not None]
+
+    def described(self, person: Detection, face: Head | None, others: Sequence[Detection]) -> Detection:
+        """Somebody with their landmarks. face: their head, if it is known."""
+        keypoints, head = np.zeros((len(KEYPOINTS), 4), np.float32), None
+        cells = next(_pieces(person, HEAD), np.zeros((0, 2), np.float32))
+        if face is not None:
+            cells = _points(person.silhouette, person)
+            cells = cells[np.linalg.norm(cells - face[:2], axis=1) <= 1.2 * face.radius]
+        area = max(1, np.count_nonzero(person.silhouette))
+        shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / area
+        has_body = len(cells) / area + shares[_HAND_PART] < 0.6 and (len(cells) or min(shares[_TORSO_AND_LEGS]) > 0.15)
+        is_large = max(person.cells.shape) >= _BODY_SIZE * min(self.grid)
+        for square in _body_squares(person, cells) if has_body and is_large else ():
+            pose = self.estimator.pose(self.image, self._enlarged(square))
+            joints = np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]])
+            if pose.confidence > 0.5 and self._fits(joints[:33][joints[:33, 3] >= VISIBLE], person):
+                refined, iou = self._refined(person, others, pose, square)
+                is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
+                if (is_at_head and iou >= _AGREEING[0]) or (
+                    min(shares[_TORSO_AND_LEGS]) > 0.15 and iou >= _AGREEING[1]
+                ):
+                    keypoints[BODY], person = joints[_FACE:33, [0, 1, 3, 2]], refined
+                    head = _head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))
+                    break
+        head = face or (head and self._with_face(head))
+        for side, square in _hand_squares(person, keypoints):
+            if square.side * self.scale >= 2.5 * _HAND_SIZE:
+                keypoints[HANDS[side]] = self._hand(square, person, keypoints[HANDS[1 - side]])
+        found = None if head is None else np.array(head, np.float32)
+        score = max(person.score, _CONFIRMED) if face is not None or keypoints[BODY.stop :].any() else person.score
+        return replace(person, score=score, keypoints=keypoints if keypoints.any() else None, head=found)
+
+    def _enlarged(self, square: Square) -> Square:
+        return Square((square.centre + 0.5) * self.scale - 0.5, square.side * self.scale, square.angle)
+
+    def _reduced(self, points: Float32Array) -> Float32Array:
+        return np.asarray((points + 0.5) / self.scale - 0.5, np.float32)
+
+    def _fits(self, points: Float32Array, person: Detection, room: int = 2) -> bool:
+        """Whether those of the points (n, 2 or more) that are in the frame lie on a mask, or near it."""
+        inside = points[((points[:, :2] >= 0) & (points[:, :2] < self.grid[::-1])).all(1), :2]
+        distance = ops.depth(np.pad(person.cells == 0, room + 2, constant_values=True))
+        places = (inside - person.box[:2] + room + 2).clip(0, np.array(distance.shape[::-1]) - 1).astype(int)
+        return len(inside) > 0 and bool((distance[places[:, 1], places[:, 0]] <= room).mean() >= _FITTING)
+
+    def _refined(
+        self, person: Detection, others: Sequence[Detection], pose: Pose, square: Square
+    ) -> tuple[Detection, float]:
+        """Somebody with the finer silhouette of the pose network, and its IoU. What it leaves out stays covered."""
+        box = grown(person.box, round(0.1 * max(person.cells.shape)), self.grid) or person.box
+        cells, matrix = person.within(box), square.matrix(len(pose.silhouette))
+        matrix[:, 2] -= box[:2]
+        own = (cells > 0) & (cells != FRINGE)
+        finer = cv2.warpAffine(pose.silhouette, matrix, cells.shape[::-1], borderValue=0.5)
+        mixed = 0.75 * finer + 0.25 * ops.smooth(own.astype(np.float32), 1.5) > 0.5
+        for other in others:
+            mixed &= own | np.isin(other.within(box), (0, FRINGE))
+        _, rows, columns = ops.nearest(own)
+        found = cropped(np.where(mixed, cells[rows, columns], np.uint8(0)), box, person.score)
+        return (
+            (person, 0.0)
+            if found is None
+            else (united(person.as_fringe(), found), (mixed & own).sum() / (mixed | own).sum())
+        )
+
+    def _with_face(self, head: Head) -> Head:
+        """A head of the pose network, with the finer estimate from its face if that can be seen."""
+        if head.ahead_z > 0.3 or 2 * head.radius * self.scale < _FACE_SIZE:
+            return head
+        centre = np.array([head.x + 0.4 * head.radius * head.ahead_x, head.y], np.float32)
+        face = self._face(self._enlarged(Square(centre, 3.2 * head.radius, _angle(-np.array(head[3:5])))))
+        return head if face is None else _head_of_face(face)
+
+    def _face(self, square: Square) -> Float32Array | None:
+        """The landmarks (468, 3) of the face in a square of the image; None if there is none."""
+        for _ in range(2):
+            face, confidence = self.estimator.face(self.image, square)
+            square = Square(face[:, :2].mean(0), 1.5 * np.ptp(face[:, :2], axis=0).max(), _angle(face[10] - face[152]))
+        return self._reduced(face) if confidence > 0.5 else None
+
+    def _hand(self, square: Square, person: Detection, other: Float32Array) -> Float32Array:
+        """The keypoints (21, 4) of the hand in a square; zeros if there is none, or only the other hand."""
+        first = square
+        for attempt in range(2):
+            hand, confidence = self.estimator.hand(self.image, self._enlarged(square))
+            hand, depth = np.hsplit(self._reduced(hand), [2])
+            side = max(2 * float(np.ptp(hand, axis=0).max()), 0.55 * first.side)
+            square = Square((hand.min(0) + hand.max(0)) / 2, side, _angle(hand[9] - hand[0]))
+            if not attempt and confidence < 0.02:
+                break
+        is_near = np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
+        is_other = other.any() and np.linalg.norm(hand - other[:, :2], axis=1).mean() < 0.1 * side
+        is_found = confidence > 0.6 and is_near and not is_other and self._fits(hand, person, round(0.25 * side))
+        return np.column_stack([hand, np.ones(len(hand), np.float32), depth]) * is_found
+
+
+def _angle(upwards: Float32Array) -> float:
+    return float(np.arctan2(upwards[0], -upwards[1]))
+
+
+def _points(mask: Mask, person: Detection) -> Float32Array:
+    return np.asarray(np.argwhere(mask)[:, ::-1] + person.box[:2], np.float32)
+
+
+def _pieces(person: Detection, parts: Sequence[int]) -> Iterator[Float32Array]:
+    """Yield the cells (n, 2), as x and y, of each connected piece of these parts, the largest first."""
+    _, numbers = ops.pieces(np.isin(person.cells, parts))
+    for index in np.argsort(-np.bincount(numbers.ravel())[1:]):
+        yield _points(numbers == index + 1, person)
+
+
+def _body_squares(person: Detection, head: Float32Array) -> list[Square]:
+    """Squares in which somebody may be upright, the likeliest first. head: its cells (n, 2)."""
+    size, height = max(person.cells.shape), 7.5 * float(np.sqrt(len(head)))
+    upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
+    if not len(head):
+        return [upright]
+    angle = float(np.rint(_angle(head.mean(0) - _points(person.silhouette, person).mean(0)) / (np.pi / 2)) * np.pi / 2)
     # The network expects the hips in the middle, even if they are outside the frame.
-    height = 7.5 * float(np.sqrt(len(head)))
-    if height > 1.5 * size.max():
-        x, y = corner + head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)])
-        return Square(x, y, height, angle)
-    x, y = corner + size / 2
-    return Square(x, y, _ROOM * float(size.max()), angle)
+    cut_off = Square(head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)]), height, angle)
+    return [cut_off] * (height > 1.5 * size) + [upright._replace(angle=angle)] + [upright] * (angle != 0)
+
+
+def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[int, Square]]:
+    """Yield the side and the square of each hand: at the wrists, or without joints, where the mask shows hands."""
+    if keypoints[BODY].any():
+        for side in sorted((0, 1), key=lambda side: -keypoints[WRIST + side, 2]):
+            elbow, wrist = keypoints[[ELBOW + side, WRIST + side], :2]
+            knuckles = keypoints[[PINKY + side, INDEX + side], :2].mean(0)
+            if keypoints[WRIST + side, 2] >= VISIBLE / 2:
+                yield side, Square(knuckles, 1.25 * reach_of(keypoints), _angle(knuckles - 0.8 * wrist - 0.2 * elbow))
+        return
+    arms = _points(person.cells == _ARM_PART, person)
+    # Whoever shows neither head nor torso is a hand, whatever the parts say.
+    is_lone = np.isin(person.cells, [*HEAD, _TORSO_AND_LEGS.start]).sum() < 0.1 * person.silhouette.sum()
+    parts = [_HAND_PART] if (person.cells == _HAND_PART).any() or not is_lone else range(1, FRINGE)
+    hands = [*islice(_pieces(person, parts), 2)]
+    for side, cells in enumerate(sorted(hands, key=lambda cells: cells[:, 0].mean())):
+        centre, size = cells.mean(0), float(np.sqrt(len(cells)))
+        near = arms[np.linalg.norm(arms - centre, axis=1) < 1.5 * size]
+        yield side, Square(centre, 2.6 * size, _angle(centre - near.mean(0)) if len(near) else 0.0)
+
+
+def _head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
+    """A head from the joints (n, 3) of the pose network, and the number of its cells."""
+    ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)
+    radius = float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))
+    down = unit(unit((mouth - eyes)[:2]) + unit((joints[_FACE : _FACE + 2].mean(0) - ears)[:2]))
+    sideways = ((joints[0] + eyes) / 2 - ears)[:2] / radius
+    sideways /= max(1.0, float(np.linalg.norm(sideways)))
+    # Whoever faces the camera has their left ear on the right.
+    right = (joints[7] - joints[8])[:2]
+    depth = -np.sign(right[0] * down[1] - right[1] * down[0]) * np.sqrt(max(0.0, 1 - sideways @ sideways))
+    return Head(*(ears[:2] - 0.1 * radius * down), radius, *down, *sideways, depth)
+
+
+def _head_of_face(face: Float32Array) -> Head:
+    """A head from the landmarks (468, 3) of its face."""
+
+    def distance(one: int, two: int) -> float:
+        return float(np.linalg.norm(face[one] - face[two]))
+
+    right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
+    lids = (distance(159, 145) / distance(33, 133) + distance(386, 374) / distance(362, 263)) / 2
+    # The steps are coarse, so that the resting shape of eyes and lips is lost.
+    eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 1)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
+    centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
+    return Head(*centre, 0.56 * width, *unit(down[:2]), *ahead, float(eyes), float(mouth))

@@ -9,7 +9,7 @@ from functools import cache, cached_property, reduce
 import numpy as np
 
 from .. import ops
-from .._core.types import UInt8Array
+from .._core.types import Float32Array, UInt8Array
 from ..networks.boxes import box_iou
 from ..networks.dinov2 import PATCH, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
@@ -20,6 +20,7 @@ from ..scene.scene import (
     Box,
     Detection,
     Mask,
+    area,
     cropped,
     grid_of,
     shared_cells,
@@ -33,6 +34,7 @@ from .opinion import Opinion, resized
 PATCHES = 448  # of a look of DINOv2 at a whole frame
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
+_DISPUTED = 0.35  # score from which DINOv2 must look closely before it overrules the segmenter
 _CERTAIN = 0.65  # score from which nothing is added to a silhouette
 _SMALL, _MEDIUM = 0.2, 0.4  # of the short side: people who always get a close look, and the largest who may
 _CROP, _CROP_PATCHES, _CONTEXT = 128, 81, 1.7  # a close look: pixels, patches, and its side relative to the person
@@ -95,6 +97,8 @@ class PeopleFinder:
         if opinion is None or has_looked:
             opinion = self._opinion(frame, whole(grid), patches)
             found, _ = self._everybody(segment, opinion, patches)
+            if (second := self._reconsidered(frame, segment(0).boxes, found, opinion)) is not opinion:
+                opinion, found = second, self._everybody(segment, second, patches)[0]
         small = [each for each in found if _is_small(each.box, grid)]
         found, looked = [each for each in found if each not in small], np.zeros((0, 4), np.float32)
         for box in [*(each.box for each in small), *places, *(self._distant(frame) if is_thorough else ())]:
@@ -116,6 +120,21 @@ class PeopleFinder:
             found = _merged(found, _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds))
             seen |= resized(segment(turn).person, opinion.grid) >= self.thresholds[1]
         return _with_unclaimed(found, opinion, patches, self.thresholds), seen
+
+    def _reconsidered(
+        self, frame: UInt8Array, boxes: Float32Array, found: Sequence[Detection], opinion: Opinion
+    ) -> Opinion:
+        """Look closely at those of the segmenter's boxes (n, 5) that DINOv2 has overruled. A head ends its objection."""
+        covered, scale = union(found, opinion.grid), opinion.grid[0] / len(frame)
+        for left, top, right, bottom in np.rint(boxes[boxes[:, 4] >= _DISPUTED, :4] * scale).astype(int).tolist():
+            box = left, top, right, bottom
+            window = _window_around(box, opinion.grid)[0]
+            if window and area(box) and not _is_small(box, opinion.grid) and covered[slices(box)].mean() < 0.3:
+                close = self._opinion(frame, window, 2 * _CROP_PATCHES)
+                if ((close.person >= 0.5) & np.isin(close.parts, HEAD))[slices(box, window)].mean() > 0.02:
+                    opinion = opinion.with_close_look(close, window, box)
+                    opinion.bound[slices(box)] = 1
+        return opinion
 
     def _opinion(self, frame: UInt8Array, window: Box, patches: int) -> Opinion:
         """Let DINOv2 look at a window; again upright, if most people in it are not."""
@@ -149,9 +168,7 @@ class PeopleFinder:
         self, frame: UInt8Array, box: Box, opinion: Opinion, *, may_ask: bool
     ) -> tuple[list[Detection], Opinion]:
         """The people in a box, from a crop around it. may_ask: whether DINOv2 adds to its opinion in case of doubt."""
-        half = max(12, round(_CONTEXT * max(box[2] - box[0], box[3] - box[1]) / 2))
-        x, y = (box[0] + box[2]) // 2, (box[1] + box[3]) // 2
-        window, inside = grown((x, y, x, y), half, opinion.grid), grown(box, 2, opinion.grid)
+        (window, half), inside = _window_around(box, opinion.grid), grown(box, 2, opinion.grid)
         if window is None or inside is None:
             return [], opinion
         side = round(_CROP * min(window[2] - window[0], window[3] - window[1]) / (2 * half))
@@ -169,6 +186,13 @@ class PeopleFinder:
             people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
             opinion = opinion if people else opinion.without(inside)
         return people, opinion
+
+
+def _window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:
+    """The part within a grid of the square for a close look at a box, and half of its side."""
+    half = max(12, round(_CONTEXT * max(box[2] - box[0], box[3] - box[1]) / 2))
+    x, y = (box[0] + box[2]) // 2, (box[1] + box[3]) // 2
+    return grown((x, y, x, y), half, grid), half
 
 
 def _is_small(box: Box, grid: tuple[int, ...]) -> bool:

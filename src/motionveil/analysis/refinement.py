@@ -71,7 +71,7 @@ class Summary:
     def is_furniture(self, tuning: Tuning) -> bool:
         """What never moves and never convinces is no person."""
         seconds = self.end - self.start
-        is_still = seconds >= tuning.still_seconds and self.travel < tuning.still_speed * seconds
+        is_still = seconds >= tuning.patience and self.travel < tuning.still_speed * seconds
         return self.label == PERSON and is_still and not self.is_convincing(tuning)
 
 
@@ -229,7 +229,7 @@ def carried(
             if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
                 missing[key] = now[0]
                 if key not in assumed or _is_nearer(now[0], keyframe.time, summaries.get(key), tuning):
-                    assumed[key] = replace(now[1], is_assumed=True, colours=None, keypoints=None)
+                    assumed[key] = replace(now[1], is_assumed=True, colours=None, keypoints=None, head=None)
         missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
         before = keyframe
         yield replace(keyframe, detections=(*found, *assumed.values()))

@@ -12,6 +12,7 @@ class Tuning:
 
     # Keyframes
     keyframe_seconds: float = 0.2  # longest time between keyframes
+    gesture_seconds: float = 0.1  # the same while hands move
     thorough_seconds: float = 0.8  # longest time between looks of DINOv2 and at full resolution
     unexplained_level: int = 28  # difference from both neighbouring keyframes that makes a frame a keyframe
     unexplained_share: float = 0.02  # share of a frame that, if unexplained, calls for a thorough look
@@ -31,7 +32,6 @@ class Tuning:
     # Refinement
     convincing: float = 0.5  # best score from which a track is a person
     still_speed: float = 0.02  # own heights per second, relative to the camera, below which a track never moves
-    still_seconds: float = 1.0  # for which it must be seen, to say so
     join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
     join_distance: float = 1.0  # between them, in their heights
     same_colours: float = 0.85  # similarity of two pieces of one track
@@ -41,7 +41,7 @@ class Tuning:
     gap_seconds: float = 1.0  # longest gap in a track that is interpolated
     unchanged_share: float = 0.5  # of a missed person's place that must be unchanged for them to be still there
     abrupt_share: float = 0.6  # of their place that, if it changes in a single frame, means that they are gone
-    hold: float = 0.4  # for which a place stays covered before and after a track, even if it changes
+    hold: float = 0.4  # for which a place stays covered before and after a track, and landmarks are smoothed
     sliver: float = 0.2  # of a person: they have left if less is seen at an edge, and are hidden if more is overlapped
     border: float = 0.12  # of the picture, in which people may come and go without a moment to check
     look_ahead: float = 1.0  # of sources that can be read only once

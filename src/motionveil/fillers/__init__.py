@@ -6,10 +6,11 @@ from functools import partial
 from .figure_and_ground import FigureAndGround
 from .filler import Filler, GaussianBlur, Inpainting, MeanFill, Pixelation, Resampling, SolidColour
 from .noise import IidNoise, MotionNoise, StaticNoise
-from .stand_in import StandIn
+from .stand_in import Skeleton, StandIn
 
 FILLERS: dict[str, Callable[..., Filler]] = {
     "stand_in": StandIn,
+    "skeleton": Skeleton,
     "motion_noise": MotionNoise,
     "iid_noise": IidNoise,
     "static_noise": StaticNoise,

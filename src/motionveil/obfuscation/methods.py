@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import ceil
 
 import numpy as np
 
 from .._core.errors import OptionError
-from .._core.types import BODY_PARTS, UInt8Array, VideoInfo
+from .._core.types import BODY_PARTS, Clip, UInt8Array, VideoInfo
 from ..fillers import Filler, SolidColour, StandIn
 from ..flow import DISFlow, FlowEstimator
 from ..networks.features import FeatureExtractor
@@ -98,6 +98,7 @@ def build_obfuscator(
     seed: int | None = None,
     info: VideoInfo | None = None,
     is_whole: bool = True,
+    reread: Callable[[], Iterator[Clip]] | None = None,
     frames: Frames | UInt8Array | None = None,
 ) -> Selective:
     """Build the method of a preset. Without a scene, it analyses frames as they come, about a second ahead.
@@ -115,6 +116,7 @@ def build_obfuscator(
         seed: For experiments only. By default, noise is drawn from the operating system's entropy, and no seed is kept.
         info: Properties of the source: whether it is an image or 360° video, and where masks begin.
         is_whole: Whether the source is read to its end, so that masks must not be longer.
+        reread: See `Selection`.
         frames: Frames in which to find templates that the extractor lacks, (T, H, W, 3) uint8 RGB, or a function that
             returns them.
 
@@ -154,6 +156,7 @@ def build_obfuscator(
         margin=settings.coverage.margin,
         saliency=saliency,
         on_ground=settings.covers_all,
+        reread=reread if isinstance(filling, StandIn) else None,
         skip=0 if info is None else ceil(info.start * info.frame_rate),
         whole=is_whole,
     )

@@ -15,7 +15,7 @@ from ..analysis.tuning import Tuning
 from ..flow import FLOW_ESTIMATORS, FlowEstimator
 from ..networks.features import FEATURE_EXTRACTORS, FeatureExtractor, PartsEncoder, SignsEncoder, ViTEncoder
 from ..networks.hub_detector import HubDetector
-from ..networks.pose import PoseEstimator
+from ..networks.landmarks import LandmarkEstimator
 from ..scene.scene import OBJECT, PERSON
 from ..selective.templates import Template, check_fingerprints
 from .presets import PRESETS, Preset, get_preset
@@ -86,8 +86,8 @@ class Networks:
         return create("flow", FLOW_ESTIMATORS, self.preset.flow, self.preset.flow_options)
 
     @cached_property
-    def _pose(self) -> PoseEstimator:
-        return PoseEstimator()
+    def _landmarks(self) -> LandmarkEstimator:
+        return LandmarkEstimator()
 
     def analyser(
         self, labels: Collection[str], templates: Sequence[Template], preset: Preset | None = None
@@ -124,4 +124,6 @@ class Networks:
         )
         has_second = preset.detector is not None and (not objects or self.detector.knows(PERSON))
         second = self.detector.for_labels([PERSON]) if has_second else None
-        return replace(analyser, people=self._finders.setdefault(finder, finder), pose=self._pose, second=second)
+        return replace(
+            analyser, people=self._finders.setdefault(finder, finder), landmarks=self._landmarks, second=second
+        )

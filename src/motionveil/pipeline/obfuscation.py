@@ -157,6 +157,7 @@ def obfuscate_video(
                 seed=seed,
                 info=run.info,
                 is_whole=window.end is None,
+                reread=lambda: iter(outputs.enter_context(window.open(source, planar=True))),
                 frames=run.first_frames,
             )
             recipe, doubts = _recipe(networks.preset, filler, where, library), _doubts(known, where, run.info)

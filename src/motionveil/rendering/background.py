@@ -1,72 +1,159 @@
-"""The clean plate: what is behind the cover. It depends only on pixels that were visible, and on the scene's motion."""
+"""The clean plate: what is behind the cover. It depends only on pixels that are visible, and on the scene's motion."""
 
 from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
 
-from .._core.types import Float32Array, UInt8Array
-from ..scene.motion import sampled, source_points
-from ..scene.scene import Mask
+from .. import ops
+from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
+from ..flow import camera_motion
+from ..scene.scene import FRINGE, Keyframe, Mask
+from .cover import cells_of
 
+_SIDE = 720  # the largest short side of a plate, in pixels
 _GREY = 115.0  # of frames that are covered completely
-_SPARSE = np.s_[::4, ::4]  # pixels at which a plate is compared with a frame
-_RIM = 9  # width in pixels of the visible rim around the cover, in which they must agree
-_SAME, _OTHER = 8.0, 20.0  # differences there, in levels, up to which a plate is trusted, and from which it is not
+_SAME, _OTHER = 8.0, 20.0  # differences around the cover up to which a plate is trusted, and from which it is not
+_AHEAD = 30.0  # seconds for which the future is searched
+
+
+def canvas_of(frame: DeviceImage) -> UInt8Array:
+    """A frame as an RGB array at the size of its plate."""
+    scale = min(1.0, _SIDE / min(frame.shape[:2]))
+    return ops.to_host(ops.resize_image(frame, (round(frame.shape[0] * scale), round(frame.shape[1] * scale))))
+
+
+def camera_matrix(flow: Float32Array | None, hidden: Mask, size: tuple[int, ...]) -> Float32Array | None:
+    """The map (3, 3) from the background of a picture of this size to the previous frame; None if it stands still."""
+    motion = None if flow is None else camera_motion(flow, hidden.astype(np.float32))
+    if motion is None:
+        return None
+    corners = np.array([[0, 0], [motion.shape[1] - 1, 0], [0, motion.shape[0] - 1]])
+    scale, moved = np.divide(size[:2], motion.shape[:2])[::-1], corners + motion[corners[:, 1], corners[:, 0]]
+    matrix = cv2.getAffineTransform(*(((each + 0.5) * scale - 0.5).astype(np.float32) for each in (corners, moved)))
+    return np.vstack([matrix, [0, 0, 1]]).astype(np.float32)
+
+
+def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
+    """Copy what is visible of an image (H, W, 3) into a plate (H, W, 4), whose last channel is 255 where it is known."""
+    visible = ops.resize_labels((~hidden).view(np.uint8), (image.shape[0], image.shape[1]))
+    return np.asarray(cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate), np.uint8)
+
+
+def _warped(plate: UInt8Array, matrix: Float32Array) -> UInt8Array:
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    return np.asarray(cv2.warpAffine(plate, matrix[:2], plate.shape[1::-1], flags=flags), np.uint8)
+
+
+def future_plates(
+    clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float
+) -> Iterator[tuple[float, UInt8Array]]:
+    """Yield the time of the first frame of each shot, and a plate for it from the frames that follow.
+
+    margin: around everybody and everything in the keyframes, as a fraction of the short side.
+    """
+    frames = ((float(time), frame) for clip in clips for time, frame in zip(clip.pts, clip.frames, strict=True))
+    time, frame = next(frames, (np.inf, None))
+    plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3), False
+    for keyframe in (each for each in keyframes if each.time >= time - 1e-4):
+        if is_open and plate is not None and (keyframe.flows is None or keyframe.time > start + _AHEAD):
+            yield start, plate
+            is_open = False
+        if plate is not None and keyframe.flows is not None and not is_open:
+            continue
+        while time < keyframe.time - 1e-4:
+            time, frame = next(frames, (np.inf, None))
+        if frame is None:
+            break
+        hidden = cells_of(
+            keyframe.detections, keyframe.grid, range(1, FRINGE + 1), 2.5 * margin * min(keyframe.grid) + 3
+        )
+        if plate is None or keyframe.flows is None:
+            image = canvas_of(frame)
+            plate = _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
+            start, last, matrix, is_open = time, time, np.eye(3), True
+            continue
+        step = camera_matrix(keyframe.flows.sum(0), hidden, plate.shape)
+        matrix = matrix if step is None else matrix @ step
+        if time - last >= 0.3:
+            later = _warped(_seen(canvas_of(frame), hidden, np.zeros_like(plate)), np.linalg.pinv(matrix))
+            cv2.copyTo(later, (plate[..., 3] < later[..., 3]).view(np.uint8), plate)
+            last = time if plate[::4, ::4, 3].min() < 255 else np.inf
+    if is_open and plate is not None:
+        yield start, plate
 
 
 class CleanPlate:
     """The background of one video, as it was last seen. Call it once per frame."""
 
     def __init__(self) -> None:
-        self._plate: UInt8Array | None = None  # (h, w, 4): colours, and 255 where they are known
+        self._plate: UInt8Array | None = None
 
     def __call__(
-        self, image: UInt8Array, hidden: Mask, camera: Float32Array | None, *, cut: bool, forget: Mask
+        self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, forget: Mask
     ) -> UInt8Array:
-        """Replace the hidden pixels (h, w) of an image (h, w, 3) by the background.
+        """A copy of an image (H, W, 3) with the background in place of the hidden cells (rows, columns).
 
-        camera: the flow of the background to the previous frame, on any grid; None for a static camera. cut: whether
-        a shot begins. forget: hidden pixels that are filled from their surroundings, whatever was seen there.
+        flow: to the previous frame; None if a shot begins. future: see `future_plates`. forget: hidden cells that are
+        filled from their surroundings, whatever was seen there.
         """
-        plate = np.zeros((*hidden.shape, 4), np.uint8) if cut or self._plate is None else self._plate
-        if camera is not None:
-            points = source_points(camera, hidden.shape)
-            plate = sampled(plate, points)
-            plate[((points < 0) | (points > np.array(hidden.shape[::-1]) - 1)).any(2) | (plate[..., 3] < 255)] = 0
+        plate, size = self._plate, (image.shape[0], image.shape[1])
+        if plate is None or flow is None:
+            plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
+        elif (matrix := camera_matrix(flow, hidden, size)) is not None:
+            plate = _warped(plate, matrix)
         if forget.any():
-            plate[cv2.dilate(forget.view(np.uint8), np.ones((_RIM, _RIM), np.uint8)) > 0] = 0
-        filled = fill(image, hidden, plate) if hidden.any() else image
-        self._plate = np.asarray(cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), (~hidden).view(np.uint8), plate))
+            plate[ops.resize_labels(ops.dilate_mask(forget, 4).view(np.uint8), size) > 0] = 0
+        filled = fill(image, hidden, plate) if hidden.any() else image.copy()
+        self._plate = _seen(image, hidden, plate)
         return filled
 
 
 def fill(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
-    """Fill the hidden pixels of an image from a plate (h, w, 4) where that is known and fits, else by inpainting.
+    """Fill the hidden cells of an image from a plate where that is known and fits, and elsewhere by inpainting.
 
     A plate fits where it agrees with the image around the cover. It does not behind a car that has moved, for instance.
     """
-    known = plate[..., 3] > 0
-    rim = (cv2.dilate(hidden.view(np.uint8), np.ones((_RIM, _RIM), np.uint8)) > 0) & ~hidden & known
-    difference = image[_SPARSE].astype(np.float32) - plate[_SPARSE][..., :3]
-    offset_and_error = np.dstack([difference, np.abs(difference).mean(2)])
-    around = cv2.resize(inpainted(offset_and_error, rim[_SPARSE].astype(np.float32), _OTHER), hidden.shape[::-1])
-    trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * (known & hidden)
-    colours = np.where(hidden[..., None], plate[..., :3] + around[..., :3].clip(-_SAME, _SAME), image)
-    return np.asarray(inpainted(colours, trust + ~hidden, _GREY).clip(0, 255).round(), np.uint8)
+    covered = ops.resize_labels(hidden * np.uint8(255), (image.shape[0], image.shape[1]))
+    step = max(1, round(2 * len(image) / len(hidden)))
+    box, filled = ops.box_of(covered > 0, 5 * step), image.copy()
+    size = max(1, covered[box].shape[0] // step), max(1, covered[box].shape[1] // step)
+    now, then = (ops.resize_image(each[box], size).astype(np.float32) for each in (image, plate))
+    is_hidden = ops.dilate_mask(ops.resize_image(covered[box], size) > 0, 1)
+    known = ~ops.dilate_mask(then[..., 3] < 254, 1)
+    rim = ops.dilate_mask(is_hidden, 3) & ~is_hidden & known
+    difference = now - then[..., :3]
+    around = inpainted(np.dstack([difference, np.abs(difference).max(2)])[::2, ::2], rim[::2, ::2], _OTHER)
+    around = ops.resize_map(around, size)
+    trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
+    trust = np.minimum(trust, ops.smooth(trust, 1.5))
+    offset = around[..., :3].clip(-_SAME, _SAME)
+    smooth = inpainted(
+        np.where(is_hidden[..., None], then[..., :3] + offset, now), np.maximum(trust, ~is_hidden), _GREY
+    )
+    # The plate adds its detail to the smooth fill as far as it is trusted.
+    large = covered[box].shape[0], covered[box].shape[1]
+    rest = ops.resize_image(cv2.convertScaleAbs((smooth - trust[..., None] * (smooth - offset)).clip(0)), large)
+    shares = ops.resize_image(cv2.convertScaleAbs(cv2.merge([trust] * 3), alpha=255), large)
+    detail = cv2.multiply(cv2.cvtColor(plate[box], cv2.COLOR_RGBA2RGB), shares, scale=1 / 255)
+    filled[box] = cv2.copyTo(cv2.add(rest, detail), covered[box], image[box].copy())
+    return filled
 
 
-def inpainted(values: Float32Array, weights: Float32Array, default: float) -> Float32Array:
+def inpainted(values: Float32Array, weights: Float32Array | Mask, default: float) -> Float32Array:
     """Continue values (h, w, C) smoothly to where their weights (h, w) are below 1 (push-pull: Gortler et al., 1996).
 
     Nothing comes from pixels of weight 0. If all are, the result is `default`.
     """
-    values, weights = values.astype(np.float32, copy=False), weights.astype(np.float32, copy=False)
-    if min(weights.shape) <= 2:
-        total = float(weights.sum())
-        around = np.full_like(values, np.tensordot(weights, values, 2) / total if total > 1e-6 else default)
+    shares = weights.astype(np.float32, copy=False)
+    each = cv2.merge([shares] * values.shape[2])
+    if min(shares.shape) <= 2:
+        total = float(shares.sum())
+        around = np.full_like(values, np.tensordot(shares, values, 2) / total if total > 1e-6 else default)
     else:
-        half = np.asarray(cv2.pyrDown(weights), np.float32)
-        coarse = cv2.pyrDown(values * weights[..., None]) / (half[..., None] + np.float32(1e-9))
-        around = np.asarray(cv2.resize(inpainted(coarse, (3 * half).clip(0, 1), default), weights.shape[::-1]))
-    return np.asarray(around + weights[..., None] * (values - around), np.float32)
+        half = np.asarray(cv2.pyrDown(each), np.float32)
+        coarse = cv2.pyrDown(values * each) / (half + np.float32(1e-9))
+        around = np.asarray(cv2.resize(inpainted(coarse, (3 * half[..., 0]).clip(0, 1), default), shares.shape[::-1]))
+    return np.asarray(around + each * (values - around), np.float32)

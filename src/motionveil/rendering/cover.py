@@ -9,10 +9,12 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from .._core.types import Float32Array, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from ..scene.keypoints import BODY, ELBOW, FINGERS, HANDS, INDEX, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
 from ..scene.motion import displacements, grown, moved, source_points
 from ..scene.scene import FRINGE, HEAD, PERSON, Box, Detection, Keyframe, Mask, cropped, shared_cells, slices
 
+_HAND, _ARM = (1 + BODY_PARTS.index(name) for name in ("hand", "arm"))
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -41,10 +43,32 @@ class Subject:
         table = np.array([value * (value in parts) for value in range(FRINGE + 1)], np.uint8)
         cells = [table[view.within(box)] for view in self.views]
         shares = np.tensordot(np.array(self.weights, np.float32) / np.float32(sum(self.weights)), np.sign(cells), 1)
-        keypoints = [view.keypoints for view in self.views if view.keypoints is not None]
-        joints = None if self.views[0].keypoints is None else np.average(keypoints, 0, self.weights[: len(keypoints)])
-        values = np.where(cells[0], cells[0], cells[-1])
-        return Silhouette(self.views[0].number, box, grid, shares, values, joints) if shares.max() > 0.5 else None
+        if shares.max() <= 0.5:
+            return None
+        values, keypoints = np.where(cells[0], cells[0], cells[-1]), self._keypoints(parts)
+        known = [
+            (view.head, weight) for view, weight in zip(self.views, self.weights, strict=True) if view.head is not None
+        ]
+        has_head = sum(weight for _, weight in known) >= 0.5 and not set(HEAD).isdisjoint(parts)
+        head = np.average([head for head, _ in known], 0, [weight for _, weight in known]) if has_head else None
+        return Silhouette(self.views[0].number, box, grid, shares, values, keypoints, head)
+
+    def _keypoints(self, parts: Collection[int]) -> Float32Array | None:
+        """Those of these parts. What only one view has loses confidence with the distance from it."""
+        pairs = zip(self.views, self.weights, strict=True)
+        known = [
+            (view.keypoints, weight * (view.keypoints[:, 2:3] > 0))
+            for view, weight in pairs
+            if view.keypoints is not None
+        ]
+        if not known:
+            return None
+        shares = np.sum([weights for _, weights in known], 0)
+        keypoints = np.sum([points * weights for points, weights in known], 0) / (shares + 1e-9)
+        keypoints[:, 2:3] *= shares
+        keypoints[BODY] *= _ARM in parts
+        keypoints[BODY.stop :] *= _HAND in parts
+        return np.asarray(keypoints, np.float32) if keypoints.any() else None
 
 
 @dataclass(frozen=True, eq=False)
@@ -114,6 +138,25 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
             if head_margin > margin:
                 covered[slices(box)] |= _dilated(is_head[cells], head_margin)
     return covered
+
+
+def with_landmarks(covered: Mask, person: Silhouette) -> None:
+    """Add to a mask (rows, columns) the head, arms and fingers of somebody, which their silhouette may lack."""
+
+    def stroke(points: Float32Array, radius: float) -> None:
+        line = np.rint(points[:, :2]).astype(np.int32)
+        cv2.polylines(covered.view(np.uint8), [line], False, 1, int(np.clip(2 * radius + 3, 1, 9_999)))
+
+    if person.head is not None:
+        head = Head(*person.head.tolist())
+        stroke(head[:2] + np.outer([-0.26, 0.2], head[3:5]) * head.radius, 1.12 * head.radius)
+    for side in (0, 1) if person.keypoints is not None else ():
+        assert person.keypoints is not None
+        arm, hand = person.keypoints[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)], person.keypoints[HANDS[side]]
+        if arm[2, 2] >= VISIBLE:
+            stroke(arm, 0.18 * reach_of(person.keypoints))
+        for finger in FINGERS if hand[0, 2] >= VISIBLE else ():
+            stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
 
 
 def _dilated(mask: Mask, radius: float) -> Mask:

@@ -1,23 +1,51 @@
-"""Figures. The body is the silhouette itself, inflated and lit, so that it cannot be where nobody is."""
+"""Figures. The body is the silhouette itself, inflated and lit, so that it cannot be where nobody is.
+
+Over it go one clean head, and arms and hands where they were seen.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
+from ..scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    FINGERS,
+    HANDS,
+    HEEL,
+    HIP,
+    INDEX,
+    KEYPOINTS,
+    KNEE,
+    PINKY,
+    SHOULDER,
+    THUMB,
+    TOE,
+    VISIBLE,
+    WRIST,
+    Head,
+    reach_of,
+    size_of_hand,
+    unit,
+)
 from ..scene.scene import HEAD
+from .cloth import Cloth
+from .heads import SKIN, head_layer, heads_of
+from .layers import Bone, Layer, Window, blurred, capsules, depth_of, inflated, lit, slopes, tinted
 
-# Skin and hair are the same for everybody. Colours are muted, as networks take bright figures for toys.
-SKIN, HAIR = (205, 165, 138), (70, 58, 54)
-TOPS = ((76, 118, 168), (176, 92, 78), (92, 140, 104), (196, 160, 84), (136, 104, 152), (80, 146, 150), (184, 116, 132))
-TROUSERS = ((66, 80, 104), (74, 72, 78), (104, 94, 82))
-_HAIR, _HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hair", "hand", "leg"))
-_LIGHT = np.array([-0.42, -0.58, 0.70], np.float32)  # the direction from which it comes
-_HEAD_SHAPE = 1.22  # height of a head, relative to its width
+# Colours are muted, as networks take bright figures for toys.
+TOPS = ((84, 122, 168), (170, 92, 80), (98, 138, 108), (192, 160, 96), (134, 108, 150), (86, 144, 150), (180, 122, 134))
+TROUSERS = ((68, 82, 110), (74, 74, 80), (100, 90, 80))
+_SHOES = (48, 44, 44)
+_HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
+_DETAIL = 224  # pixels along the longer side at which a body is shaded, at most
 
 
 class Outfit(NamedTuple):
@@ -27,78 +55,167 @@ class Outfit(NamedTuple):
     trousers: Float32Array
 
 
-class Layer(NamedTuple):
-    """Colours (h, w, 3) from 0 to 255, and their opacity (h, w) from 0 to 1."""
+class _Arm(NamedTuple):
+    """joints: (4, 3), shoulder, elbow, wrist and knuckles. hand: (21, 3). Opacities are 0 for what was not seen."""
 
-    colours: Float32Array
-    opacity: Float32Array
-
-
-def layers_of(person: Silhouette, outfit: Outfit) -> Iterator[Layer]:
-    """Draw a figure inside the box of its silhouette, from back to front."""
-    size = float(np.sqrt(person.shares.sum()))
-    is_head = np.isin(person.parts, HEAD)
-    shape = blurred(person.shares * ~is_head, 0.012 * size)
-    yield _body(person, shape, outfit, size)
-    count, heads = cv2.connectedComponents((blurred(person.shares * is_head, 0.02 * size) > 0.5).view(np.uint8))
-    for number in range(1, count):
-        yield _head(heads == number, person.parts == _HAIR)
+    joints: Float32Array
+    thumb: Float32Array
+    opacity: float
+    hand: Float32Array
+    hand_opacity: float
 
 
-def _body(person: Silhouette, shape: Float32Array, outfit: Outfit, size: float) -> Layer:
-    known = blurred(np.sign(person.parts).astype(np.float32), 0.02 * size) + np.float32(1e-6)
-    colours = np.broadcast_to(outfit.top, (*shape.shape, 3))
-    for part, colour in ((_LEG, outfit.trousers), (_HAND, np.array(SKIN, np.float32))):
-        share = blurred((person.parts == part).astype(np.float32), 0.02 * size) / known
-        colours = colours + _edge(share)[..., None] * (colour - colours)
-    opacity = _edge(shape)
-    return Layer(colours * shading(inflated(opacity))[..., None], opacity)
+def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, scale: float) -> Iterator[Layer]:
+    """Draw a figure from back to front, for a picture with `scale` pixels per cell."""
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
+    arms = sorted((_arm(keypoints, side) for side in (0, 1)), key=lambda arm: -arm.joints[2, 2])
+    heads, reach, skin = [*heads_of(person)], reach_of(keypoints), np.array(SKIN, np.float32)
+    body = _body(person, keypoints, arms, [head for head, _ in heads], outfit, cloth, scale)
+    yield from filter(None, [*(body and _neck(head, body, scale) for head, _ in heads), body])
+    yield from (head_layer(head, scale, has_face=has_face) for head, has_face in heads)
+    for arm in arms:
+        shoulder, elbow, wrist, knuckles = arm.joints
+        if arm.opacity:
+            sleeve = capsules([(shoulder, elbow, 0.2 * reach, 0.175 * reach)], outfit.top, scale, 64)
+            folds, grain = cloth.sample(sleeve.window)
+            fade = (np.hypot(*sleeve.window.offsets(shoulder)) / (0.6 * reach) - 0.4).clip(0, 1)
+            light = lit(*(-each for each in slopes(folds)), 1.0) + grain
+            yield sleeve._replace(colours=tinted(sleeve.colours, light), opacity=fade * np.float32(arm.opacity))
+            bones: list[Bone] = [(elbow, wrist, 0.15 * reach, 0.095 * reach)]
+            if arm.hand_opacity < 1:
+                bones += [
+                    (wrist, knuckles, 0.095 * reach, 0.11 * reach),
+                    (wrist, arm.thumb, 0.08 * reach, 0.05 * reach),
+                ]
+            yield capsules(bones, skin, scale, 96)._replace(opacity=arm.opacity)
+        if arm.hand_opacity:
+            yield capsules(_bones_of(arm.hand), 1.04 * skin, scale, 96)._replace(opacity=arm.hand_opacity)
 
 
-def _head(
-    cells: np.ndarray[tuple[int, ...], np.dtype[np.bool_]], hair: np.ndarray[tuple[int, ...], np.dtype[np.bool_]]
-) -> Layer:
-    """One clean head in place of these cells, which hides profile and hairstyle. Its hair is on the same side."""
-    rows, columns = np.nonzero(cells)
-    radius = float(np.sqrt(len(rows) / np.pi / _HEAD_SHAPE)) * 0.95
-    y, x = np.indices(cells.shape, np.float32)
-    x, y = (x - np.float32(columns.mean())) / radius, (y - np.float32(rows.mean())) / (radius * _HEAD_SHAPE)
-    depth = 1 - x**2 - y**2
-    share = float(hair[cells].mean())
-    towards = np.array([x[cells & hair].sum(), y[cells & hair].sum() - 0.1 * len(rows)])
-    along = (x * towards[0] + y * towards[1]) / (np.hypot(*towards) + 1e-6)
-    is_hair = ((along + 0.25 * (1 - depth) - 1.05 + 2 * share) * radius).clip(0, 1)
-    colours = np.array(SKIN) + is_hair[..., None] * np.subtract(HAIR, SKIN)
-    lit = colours * shading(radius * np.sqrt(depth.clip(0)))[..., None]
-    return Layer(lit.astype(np.float32), (depth * radius / 2 + 0.5).clip(0, 1))
+def _opacity(confidence: float) -> float:
+    """Limbs fade, so that none appears at once."""
+    return float(np.interp(confidence, (VISIBLE - 0.1, VISIBLE + 0.15), (0, 1)))
 
 
-def _edge(values: Float32Array) -> Float32Array:
-    """The opacity of the region in which smooth values (h, w) exceed 0.5, with an edge one pixel wide."""
-    slope = cv2.magnitude(*(cv2.Sobel(values, -1, dx, 1 - dx, scale=1 / 8) for dx in (0, 1)))
-    return np.asarray(((values - 0.5) / (slope + np.float32(1e-3)) + 0.5).clip(0, 1), np.float32)
+def _arm(keypoints: Float32Array, side: int) -> _Arm:
+    points, seen, hand = keypoints[:, [0, 1, 3]], keypoints[:, 2], HANDS[side]
+    knuckles, found = points[[PINKY + side, INDEX + side]].mean(0), _opacity(seen[hand.start])
+    joints = np.vstack([points[[SHOULDER + side, ELBOW + side, WRIST + side]], knuckles])
+    shift = found * (points[hand.start, :2] - joints[2, :2])
+    joints[2:, :2] += shift
+    thumb = points[THUMB + side] + np.append(shift, 0)
+    opacity = max(_opacity(seen[WRIST + side]), found * bool(seen[BODY].any()))
+    return _Arm(joints, thumb, opacity, points[hand], found)
 
 
-def blurred(values: Float32Array, sigma: float) -> Float32Array:
-    """A Gaussian blur of a map (h, w), by at least 0.7 pixels."""
-    return np.asarray(cv2.GaussianBlur(values, (0, 0), max(sigma, 0.7), borderType=cv2.BORDER_REPLICATE), np.float32)
+def _bones_of(hand: Float32Array) -> list[Bone]:
+    width = 0.115 * size_of_hand(hand)
+    radii = width * np.array([1.9, 1.15, 1.0, 0.92, 0.8])
+    fingers = [
+        (hand[a], hand[b], radii[n], radii[n + 1]) for each in FINGERS for n, (a, b) in enumerate(pairwise(each))
+    ]
+    return [*fingers, (hand[2], hand[5], width, width), (hand[1], hand[9], 1.6 * width, 1.3 * width)]
 
 
-def inflated(mask: Float32Array) -> Float32Array:
-    """The height (h, w) of a balloon with this outline, in pixels: the root of the solution of Poisson's equation."""
-    solution, scale = np.zeros((2, 2), np.float32), 1.0
-    for side in (12, 24, 48, 96):
-        scale = min(1.0, side / max(mask.shape))
-        size = max(2, round(mask.shape[1] * scale)), max(2, round(mask.shape[0] * scale))
-        inside = cv2.resize(mask, size, interpolation=cv2.INTER_AREA) ** 2
-        solution = np.asarray(cv2.resize(solution, size), np.float32)
-        for _ in range(20):
-            solution = (cv2.blur(solution, (3, 3), borderType=cv2.BORDER_REPLICATE) + 0.67 / scale**2) * inside
-    return blurred(np.sqrt(cv2.resize(solution, mask.shape[::-1]).clip(0)), 0.8 / scale)
+def _body(
+    person: Silhouette,
+    keypoints: Float32Array,
+    arms: Sequence[_Arm],
+    heads: Sequence[Head],
+    outfit: Outfit,
+    cloth: Cloth,
+    scale: float,
+) -> Layer | None:
+    """The silhouette without what is drawn over it; None if nothing is left."""
+    corners = np.reshape(person.box, (2, 2)).astype(np.float32) - np.array([[0], [1]], np.float32)
+    window = Window.around(corners, 0.5, scale, _DETAIL)
+    size, matrix = float(np.sqrt(person.shares.sum())) * window.scale, np.eye(2, 3) * window.scale
+    matrix[:, 2] = window.pixels(corners[0])
+
+    def placed(values: Float32Array) -> Float32Array:
+        return np.asarray(
+            cv2.warpAffine(values, matrix, window.shape[::-1], borderMode=cv2.BORDER_REPLICATE), np.float32
+        )
+
+    def part(*values: int) -> Float32Array:
+        return placed(person.shares * np.isin(person.parts, values))
+
+    whole, of_heads = placed(person.shares), part(*HEAD)
+    shape, legs, skin, shoes = whole.copy(), part(_LEG), part(_HAND), 0 * whole
+    for head in heads:
+        x, y = window.offsets(np.array(head[:2], np.float32))
+        above = (2 * (1.45 - (x * head.down_x + y * head.down_y) / head.radius)).clip(0, 1)
+        shape -= of_heads * above * (x * x + y * y < (3 * head.radius) ** 2)
+    if keypoints[BODY, 2].max() >= VISIBLE:
+        envelope, legs, shoes = _regions(keypoints, window)
+        limbs = sum(arm.opacity * window.stroke([arm.joints], 0.35 * reach_of(keypoints)) for arm in arms)
+        # Bags and wide clothes go, unless the joints explain too little of the silhouette.
+        is_explained = (shape * np.maximum(envelope, limbs > 0)).sum() > 0.6 * shape.sum()
+        shape, skin = shape * (envelope if is_explained else 1), 0 * skin
+    for arm in (arm for arm in arms if arm.hand_opacity):
+        fingers = window.stroke([arm.hand[[*each]] for each in FINGERS], 0.5 * size_of_hand(arm.hand))
+        shape = shape * (1 - arm.hand_opacity * fingers * blurred(np.sign(skin), 0.03 * size).round())
+    shape = _without_crumbs(blurred(shape, 0.012 * size), 0.04 * float(whole.sum()))
+    if not (shape > 0.5).any():
+        return None
+    colours, known = np.empty((*window.shape, 3), np.float32), blurred(whole, 0.02 * size) + np.float32(1e-3)
+    colours[:] = outfit.top
+    for share, colour in ((legs * whole, outfit.trousers), (shoes * whole, _SHOES), (skin, SKIN)):
+        if share.any():
+            alpha = (depth_of(blurred(share, 0.02 * size) / known) + 0.5).clip(0, 1)
+            colours += alpha[..., None] * (np.array(colour, np.float32) - colours)
+    depth, (folds, grain) = depth_of(shape), cloth.sample(window)
+    dx, dy = slopes(inflated((depth + 0.5).clip(0, 1)) + folds * (1 - skin))
+    shadows = blurred(_shadows(window, keypoints, arms, heads), 0.02 * size)
+    return Layer(window, tinted(colours, (lit(-dx, -dy, 1.0) + grain) * (1 - 0.35 * shadows)), depth)
 
 
-def shading(height: Float32Array) -> Float32Array:
-    """The brightness (h, w) of a matt surface of this height, from 0.5 to about 1.1."""
-    x, y = (cv2.Sobel(height, -1, dx, 1 - dx, scale=-1 / 8) for dx in (1, 0))
-    light = (x * _LIGHT[0] + y * _LIGHT[1] + _LIGHT[2]) / np.sqrt(x**2 + y**2 + 1)
-    return np.asarray(0.5 + 0.48 * (light + 0.25).clip(0), np.float32)
+def _without_crumbs(shape: Float32Array, least: float) -> Float32Array:
+    _, numbers, stats, _ = cv2.connectedComponentsWithStats((shape > 0.3).view(np.uint8))
+    return np.asarray(shape * np.append(True, stats[1:, 4] >= least)[numbers], np.float32)
+
+
+def _regions(keypoints: Float32Array, window: Window) -> tuple[Float32Array, Float32Array, Float32Array]:
+    """Masks from the joints: of all that may be body, without the arms that are drawn; of trousers; and of shoes."""
+    points, seen, reach = keypoints[:, :2], keypoints[:, 2] >= VISIBLE, reach_of(keypoints)
+    shoulders, hips = points[SHOULDER : SHOULDER + 2], points[HIP : HIP + 2]
+    torso = np.stack([np.linspace(*shoulders, 4), np.linspace(*hips, 4)], 1)
+    waist = torso[:, :1] + np.array([0, 0.72])[:, None] * np.diff(torso, axis=1)
+    arms = [points[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)] for side in (0, 1)]
+    lower = [points[np.add([HIP, KNEE, ANKLE, HEEL, TOE], side)] for side in (0, 1)]
+    to_top, to_legs = (
+        cv2.distanceTransform((1 - window.stroke(lines, 0)).astype(np.uint8), cv2.DIST_L2, 3) / (reach * window.scale)
+        for lines in ([*waist, *(arm[:2] for arm in arms)], [hips, *lower])
+    )
+    trousers = (to_legs < to_top) & (to_legs < 4)
+    inner = torso[:, :1] + np.array([0.13, 1])[:, None] * np.diff(torso, axis=1)
+    envelope = window.stroke([*inner, *(leg[:2] for leg in lower)], 0.42 * reach) + trousers * (to_legs < 0.3)
+    envelope += window.stroke([(arm[:1] + arm[:2]) / 2 for arm in arms], 0.24 * reach)
+    envelope += window.stroke([arm for side, arm in enumerate(arms) if not seen[WRIST + side]], 0.3 * reach)
+    envelope += trousers * (not seen[[KNEE, KNEE + 1, ANKLE, ANKLE + 1]].all())
+    feet = [leg[3:] for side, leg in enumerate(lower) if seen[ANKLE + side]]
+    return envelope.clip(0, 1), trousers.astype(np.float32), window.stroke(feet, 0.2 * reach)
+
+
+def _shadows(window: Window, keypoints: Float32Array, arms: Sequence[_Arm], heads: Sequence[Head]) -> Float32Array:
+    """What arms and heads cast onto the body, and the gap between the legs; from 0 to 1."""
+    fall, reach = np.array([0.3, 0.5], np.float32), reach_of(keypoints)
+    hip, knee, ankle = (keypoints[joint : joint + 2].mean(0) for joint in (HIP, KNEE, ANKLE))
+    shadows = _opacity(knee[2]) * window.stroke([np.array([0.7 * hip + 0.3 * knee, knee, ankle])], 0.04 * reach)
+    for arm in arms:
+        shadows += arm.opacity * window.stroke([arm.joints[1:, :2] + 0.2 * reach * fall], 0.15 * reach)
+    for head in heads:
+        shadows += window.stroke([np.array([head[:2]] * 2, np.float32) + 1.2 * head.radius * fall], head.radius)
+    return shadows.clip(0, 1)
+
+
+def _neck(head: Head, body: Layer, scale: float) -> Layer | None:
+    """A neck from a head to the body below it; None if there is none."""
+    centre, points = np.array(head[:2], np.float32), np.argwhere(body.depth[::2, ::2] > 0)[:, ::-1]
+    below = centre + head.radius * (2.1 * unit(np.array(head[3:5])) - 0.35 * np.array(head[5:7]))
+    points = 2 * points / body.window.scale + body.window.origin
+    near = points[np.linalg.norm(points - below, axis=1) < 1.2 * head.radius]
+    if not len(near):
+        return None
+    ends = np.append(centre, 0), np.append(centre + 1.05 * ((near.mean(0) + below) / 2 - centre), 0)
+    return capsules([(*ends, 0.5 * head.radius, 0.56 * head.radius)], 0.88 * np.array(SKIN, np.float32), scale, 48)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from functools import partial
 from itertools import chain, dropwhile
 from pathlib import Path
@@ -18,7 +19,8 @@ from .._core.types import BODY_PARTS, Clip, Float32Array, Part, Region, Silhouet
 from ..scene.scene import FRINGE, OBJECT, PERSON, SIGNS, Detection, Keyframe, Mask, Track, slices
 from ..scene.storage import Scene
 from .areas import Shape, record_of, shape_of
-from .cover import SceneFrame, Subject, at_full_size, cells_of, scene_frames
+from .background import future_plates
+from .cover import SceneFrame, Subject, at_full_size, cells_of, scene_frames, with_landmarks
 from .mask_video import MaskVideo
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
@@ -157,6 +159,7 @@ class Selection:
         margin: Around them, as a fraction of the frame's short side.
         saliency: A further region, for the published method.
         on_ground: Whether whole frames are replaced, and the selection is only the figure in them, see `Clip.what`.
+        reread: Reads the video a second time, for the clean plate; None if there is no need, or no way.
         skip: See `MaskVideo`, also for `whole`.
     """
 
@@ -167,6 +170,7 @@ class Selection:
     margin: float = 0.0
     saliency: Region | None = None
     on_ground: bool = False
+    reread: Callable[[], Iterator[Clip]] | None = None
     skip: int = 0
     whole: bool = True
 
@@ -186,7 +190,7 @@ class Selection:
             [*where.except_areas, *map(masked, where.except_masks)],
         ]
         own, *copies = fork(clips, 1 + (self.live is not None) + sum(map(len, groups)))
-        recent = dict[int, Track]()
+        recent, plates = dict[int, Track](), self._plates()
         frames = [] if self.live is None else [scene_frames(self.live(copies.pop(), recent))]
         streams = [[region.stream(copies.pop()) for region in group] for group in groups]
         choice = _Choice(where, self.scene.tracks if self.scene is not None and self.scene.tracks else recent)
@@ -199,10 +203,28 @@ class Selection:
                 found = [_merged([_frame_at(each, float(time)) for each in frames]) for time in clip.pts]
                 clip, kept = self._with_subjects(clip, found, choice)
                 spared += kept
-            yield self._combined(clip, hidden, inside, spared)
+            yield replace(
+                self._combined(clip, hidden, inside, spared),
+                plates=tuple(map(plates, clip.pts, clip.flow_to_previous or ())),
+            )
         for stream in chain(*streams):  # they check their times and lengths at the end
             next(stream, None)
         choice.check()
+
+    def _plates(self) -> Callable[[Fraction, Float32Array | None], UInt8Array | None]:
+        """Returns what looks up the future plate of each frame in turn, given its time and flow."""
+        where, is_first = self.where, True
+        # Only the scene says what is hidden in frames to come.
+        if self.reread is None or self.scene is None or self.live or self.saliency or where.areas or where.masks:
+            return lambda time, flow: None
+        plates = future_plates(self.reread(), self.scene.keyframes(), self.margin)
+
+        def plate(time: Fraction, flow: Float32Array | None) -> UInt8Array | None:
+            nonlocal is_first
+            begins, is_first = is_first or flow is None, False
+            return next(plates, (0, None))[1] if begins else None
+
+        return plate
 
     def _with_subjects(
         self, clip: Clip, frames: Sequence[SceneFrame], choice: _Choice
@@ -232,6 +254,7 @@ class Selection:
         what = np.zeros(grid, np.uint8)
         silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
         for each in silhouettes:
+            with_landmarks(covered, each)
             np.copyto(what[slices(each.box)], _PARTS[each.parts], where=each.shares > 0.5)
         for thing in (each for each in hidden if each.views[0].label in self.labels):
             label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, margin / 2)

@@ -46,7 +46,8 @@ class Detection:
         track: Identifies its track, from 1.
         number: That of the person, see `Track`; 0 for things, and for what is probably nobody.
         colours: (1024,) float32, the root of a colour histogram, so that a dot product is a similarity from 0 to 1.
-        keypoints: (22, 3) float32: x, y and visibility of the joints 11 to 32 of BlazePose, from shoulders to toes.
+        keypoints: (64, 4) float32: x, y, confidence and depth of `KEYPOINTS`. The body and each hand are 0 if unknown.
+        head: (10,) float32, see `Head`.
         is_assumed: Whether it was carried over from another keyframe, because the networks missed it in this one.
         is_recognised: Whether its colours fit its own track at least as well as any other.
     """
@@ -60,6 +61,7 @@ class Detection:
     number: int = 0
     colours: Float32Array | None = field(default=None, repr=False)
     keypoints: Float32Array | None = field(default=None, repr=False)
+    head: Float32Array | None = field(default=None, repr=False)
     is_assumed: bool = False
     is_recognised: bool = True
 
@@ -84,8 +86,8 @@ class Detection:
         return replace(self, cells=(self.cells > 0) * np.uint8(FRINGE))
 
     def shifted(self, x: float, y: float) -> Detection:
-        """A copy that is moved by whole cells, without keypoints."""
-        return replace(self, left=self.left + round(x), top=self.top + round(y), keypoints=None)
+        """A copy that is moved by whole cells, without landmarks."""
+        return replace(self, left=self.left + round(x), top=self.top + round(y), keypoints=None, head=None)
 
 
 @dataclass(frozen=True, eq=False)

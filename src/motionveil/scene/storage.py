@@ -24,10 +24,11 @@ from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
 from .._core.errors import InputError, OutputError
+from .keypoints import KEYPOINTS, Head
 from .motion import FLOW_STEPS
 from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track
 
-VERSION = 1
+VERSION = 2
 _APPLICATION = 0x4D56534E  # marks the database as a scene
 _TABLES = (
     "CREATE TABLE keyframes (frame INTEGER PRIMARY KEY, time REAL NOT NULL, data BLOB NOT NULL)",
@@ -36,6 +37,7 @@ _TABLES = (
 )
 _MAX_ROW = 200_000_000  # bytes of a keyframe after decompression
 _DAMAGE = (sqlite3.Error, zlib.error, SafetensorError, ValueError, LookupError, TypeError, RecursionError)
+_ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(Head._fields),)}
 _PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised")
 
 
@@ -240,7 +242,7 @@ def _encoded(keyframe: Keyframe) -> bytes:
         arrays["flows"] = np.diff(np.rint(keyframe.flows * FLOW_STEPS), axis=2, prepend=0).astype(np.int16)
     for number, each in enumerate(keyframe.detections):
         arrays[f"cells {number}"] = np.ascontiguousarray(each.cells)
-        for name in ("colours", "keypoints"):
+        for name in _ARRAYS:
             if getattr(each, name) is not None:
                 arrays[f"{name} {number}"] = getattr(each, name).astype(np.float16)
     detections = [{name: getattr(each, name) for name in _PLAIN} for each in keyframe.detections]
@@ -261,7 +263,9 @@ def _decoded(index: int, data: bytes) -> Keyframe:
         cells = arrays[f"cells {number}"]
         if cells.ndim != 2 or cells.dtype != np.uint8 or cells.max() > FRINGE:
             raise ValueError
-        names = (name for name in ("colours", "keypoints") if f"{name} {number}" in arrays)
-        floats: dict[str, Any] = {name: arrays[f"{name} {number}"].astype(np.float32) for name in names}
+        names = (name for name in _ARRAYS if f"{name} {number}" in arrays)
+        floats: dict[str, Any] = {
+            name: arrays[f"{name} {number}"].reshape(_ARRAYS[name]).astype(np.float32) for name in names
+        }
         detections.append(Detection(cells=cells, **floats, **record))
     return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading))

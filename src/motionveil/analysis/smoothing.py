@@ -1,0 +1,72 @@
+"""Smooths landmarks over a track: a limb does not come and go, and does not tremble."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from .._core.types import Float32Array
+from ..scene.keypoints import BODY, HANDS, KEYPOINTS
+from ..scene.scene import Detection, Keyframe
+
+_JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
+Sample = tuple[float, Float32Array]  # seconds from now, and the values then
+
+
+def smoothed(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[Keyframe]:
+    """Yield keyframes whose landmarks agree with those of the same track within this time before and after."""
+    window, done = deque[Keyframe](), 0
+    for keyframe in keyframes:
+        window.append(keyframe)
+        while keyframe.time - window[done].time > seconds or len(window) - done > 50:
+            yield _smoothed(window[done], window, seconds)
+            done += 1
+            while done and not 0 <= window[done].time - window[0].time <= seconds:
+                window.popleft()
+                done -= 1
+    yield from (_smoothed(each, window, seconds) for each in [*window][done:])
+
+
+def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) -> Keyframe:
+    near = [each for each in window if abs(each.time - keyframe.time) <= seconds]
+    detections = []
+    for person in keyframe.detections:
+        track = [(each.time - keyframe.time, d) for each in near for d in each.detections if d.track == person.track]
+        is_bare = all(each.keypoints is None and each.head is None for _, each in track)
+        detections.append(person if is_bare else _with_neighbours(person, track))
+    return replace(keyframe, detections=tuple(detections))
+
+
+def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    for group in (BODY, *HANDS):
+        known = [(time, each.keypoints[group]) for time, each in track if each.keypoints is not None]
+        samples = [(time, values) for time, values in known if values.any()]
+        if (now := _at_present(samples, len(track))) is not None:
+            keypoints[group] = _steadied(now, samples, _JITTER * float(np.ptp(now[:, :2], axis=0).max()) + 0.5)
+    samples = [(time, each.head[None]) for time, each in track if each.head is not None]
+    head = _at_present(samples, len(track))
+    if head is not None:
+        expression = head[0, -2:]
+        head = _steadied(head, samples, 0.25 * float(head[0, 2]))[0]
+        head[2], head[-2:] = np.median([values[0, 2] for _, values in samples]), expression
+    return replace(person, keypoints=keypoints if keypoints.any() else None, head=head)
+
+
+def _at_present(samples: Sequence[Sample], count: int) -> Float32Array | None:
+    """The values now, or between those before and after; None if few of `count` keyframes have any."""
+    before, after = [each for each in samples if each[0] <= 0], [each for each in samples if each[0] >= 0]
+    if not before or not after or 3 * len(samples) < count:
+        return None
+    (start, first), (end, second) = before[-1], after[0]
+    return first + np.float32(start / (start - end) if end > start else 0) * (second - first)
+
+
+def _steadied(now: Float32Array, samples: Sequence[Sample], jitter: float) -> Float32Array:
+    """A bilateral filter of points (n, 2 or more) over time: only those within about `jitter` cells are averaged."""
+    values = np.stack([now, *(each for time, each in samples if time)])
+    weights = np.exp(-((values - now)[..., :2] ** 2).sum(2, keepdims=True) / jitter**2)
+    return np.asarray((weights * values).sum(0) / weights.sum(0), np.float32)

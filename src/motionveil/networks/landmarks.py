@@ -1,0 +1,103 @@
+"""MediaPipe's networks for landmarks: BlazePose, Hands, BlazeFace and Face Mesh."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from scipy.special import expit
+
+from .._core.types import Float32Array, UInt8Array
+from .engine import FileSource, InferenceNetwork, load_network
+from .weights import ASSETS
+
+
+class Square(NamedTuple):
+    """A square in which something is upright: its centre (x, y) and side in pixels, and its clockwise angle."""
+
+    centre: Float32Array
+    side: float
+    angle: float = 0.0
+
+    def matrix(self, size: int) -> Float32Array:
+        """The affine map (2, 3) from the pixels of a crop of this size to those of the image."""
+        across, down = np.cos(self.angle) * self.side / size, np.sin(self.angle) * self.side / size
+        turn = np.array([[across, -down], [down, across]])
+        return np.column_stack([turn, self.centre - turn.sum(1) * (size - 1) / 2]).astype(np.float32)
+
+
+class Pose(NamedTuple):
+    """A body.
+
+    Attributes:
+        joints: (35, 4): x, y and depth in pixels, and visibility from 0 to 1. The last two are the middle of the hips
+            and a point above the head.
+        confidence: That there is a person, from 0 to 1.
+        silhouette: (256, 256), the probability that a pixel of the square shows them.
+    """
+
+    joints: Float32Array
+    confidence: float
+    silhouette: Float32Array
+
+
+class LandmarkEstimator:
+    """Finds landmarks in squares of images (H, W, 3) uint8 RGB. Each network is loaded on first use."""
+
+    def pose(self, image: UInt8Array, square: Square) -> Pose:
+        """The body whose hips are in the middle of the square."""
+        raw, confidence, silhouette = self._pose(_crop(image, square, 256))
+        raw = raw.reshape(-1, 5)[:35]
+        joints = np.column_stack([_placed(raw, square, 256), expit(raw[:, 3])])
+        return Pose(joints, confidence.item(), expit(silhouette[0, ..., 0]))
+
+    def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
+        """The landmarks (21, 3) of a hand as x, y and depth in pixels, and the confidence from 0 to 1."""
+        raw, confidence = self._hand(_crop(image, square, 224))
+        return _placed(raw.reshape(-1, 3), square, 224), confidence.item()
+
+    def faces(self, image: UInt8Array, square: Square) -> list[Square]:
+        """The squares for `face` of the faces that are at least a twentieth as large as a square."""
+        logits, boxes = sorted(self._faces(2 * _crop(image, square, 192) - 1), key=np.size)
+        logits, found = logits.ravel(), list[Square]()
+        for index in sorted(np.flatnonzero(logits > 0), key=lambda index: -logits[index]):
+            centre, size, right_eye, left_eye = boxes[0, index, :8].reshape(4, 2)
+            centre = square.matrix(192) @ [*(centre + 4 * np.array(divmod(index, 48))[::-1] + 1.5), 1]
+            side, (x, y) = 1.5 * float(size.max()) * square.side / 192, left_eye - right_eye
+            if all(np.linalg.norm(centre - other.centre) > other.side / 3 for other in found):
+                found.append(Square(centre, side, square.angle + float(np.arctan2(y, x))))
+        return found
+
+    def face(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
+        """The landmarks (468, 3) of a face as x, y and depth in pixels, and the confidence from 0 to 1."""
+        logit, raw = sorted(self._face(_crop(image, square, 192)), key=np.size)
+        return _placed(raw.reshape(-1, 3), square, 192), float(expit(logit.item()))
+
+    @cached_property
+    def _pose(self) -> InferenceNetwork:
+        outputs = "Identity", "Identity_1", "Identity_2"
+        return load_network(FileSource.read(ASSETS / "pose_landmark_full.tflite", outputs))
+
+    @cached_property
+    def _hand(self) -> InferenceNetwork:
+        return load_network(FileSource.read(ASSETS / "hand_landmark_full.tflite", ("Identity", "Identity_1")))
+
+    @cached_property
+    def _faces(self) -> InferenceNetwork:
+        return load_network(ASSETS / "face_detection_full_range_sparse.tflite")
+
+    @cached_property
+    def _face(self) -> InferenceNetwork:
+        return load_network(ASSETS / "face_landmark.tflite")
+
+
+def _crop(image: UInt8Array, square: Square, size: int) -> Float32Array:
+    crop = cv2.warpAffine(image, square.matrix(size), (size, size), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
+    return crop[None].astype(np.float32) / np.float32(255)
+
+
+def _placed(points: Float32Array, square: Square, size: int) -> Float32Array:
+    matrix = square.matrix(size)
+    return np.column_stack([points[:, :2] @ matrix[:, :2].T + matrix[:, 2], points[:, 2] * square.side / size])

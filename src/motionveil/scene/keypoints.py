@@ -1,0 +1,70 @@
+"""The layout of `Detection.keypoints` and `Detection.head`."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from .._core.types import Float32Array
+
+_JOINTS = ("shoulder", "elbow", "wrist", "pinky", "index", "thumb", "hip", "knee", "ankle", "heel", "toe")
+_HAND = ("base", *(f"{finger}_{n}" for finger in ("thumb", "index", "middle", "ring", "pinky") for n in range(1, 5)))
+KEYPOINTS = (
+    *(f"{side}_{joint}" for joint in _JOINTS for side in ("left", "right")),
+    *(f"{side}_hand_{point}" for side in ("left", "right") for point in _HAND),
+)
+"""The joints 11 to 32 of BlazePose, then the 21 landmarks of each hand."""
+SHOULDER, ELBOW, WRIST, PINKY, INDEX, THUMB, HIP, KNEE, ANKLE, HEEL, TOE = range(0, 22, 2)
+"""The indices on the left; add 1 for the right."""
+BODY, HANDS = slice(0, 22), (slice(22, 43), slice(43, 64))
+FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15, 16), (0, 17, 18, 19, 20))
+"""Chains of the landmarks of a hand, from its base to each fingertip."""
+VISIBLE = 0.5
+"""The confidence from which a keypoint counts as seen."""
+
+
+class Head(NamedTuple):
+    """All that a scene holds of a head. It says nothing about the shape of the face.
+
+    Attributes:
+        x: Its centre, in cells.
+        y: The same.
+        radius: Half its width, in cells.
+        down_x: The direction from crown to chin.
+        down_y: The same.
+        ahead_x: The direction in which it faces.
+        ahead_y: The same.
+        ahead_z: The same; negative towards the camera.
+        eyes: How far they are open, from 0 to 1.
+        mouth: The same.
+    """
+
+    x: float
+    y: float
+    radius: float
+    down_x: float
+    down_y: float
+    ahead_x: float
+    ahead_y: float
+    ahead_z: float
+    eyes: float = 1.0
+    mouth: float = 0.0
+
+
+def unit(vector: Float32Array) -> Float32Array:
+    """A vector scaled to length 1; 0 stays 0."""
+    return np.asarray(vector / (np.linalg.norm(vector) + 1e-6), np.float32)
+
+
+def reach_of(keypoints: Float32Array) -> float:
+    """The length of an upper arm in cells, from whichever bones of (n, 4) keypoints are least foreshortened."""
+    bones = (SHOULDER, SHOULDER + 1, 0.8), (SHOULDER, ELBOW, 0.9), (SHOULDER + 1, ELBOW + 1, 0.9), (SHOULDER, HIP, 0.52)
+    lengths = [np.linalg.norm(keypoints[a, :2] - keypoints[b, :2]) * factor for a, b, factor in bones]
+    return float(max(*lengths[:3], lengths[3] * (keypoints[HIP, 2] >= VISIBLE), 1.0))
+
+
+def size_of_hand(hand: Float32Array) -> float:
+    """The length of a palm in cells, from whichever of its sides is least foreshortened. hand: (21, 2 or more)."""
+    sides = (0, 5, 1.0), (0, 17, 1.15), (5, 17, 1.55), (5, 8, 1.1), (1, 4, 1.0)
+    return float(max(np.linalg.norm(hand[a, :2] - hand[b, :2]) * factor for a, b, factor in sides))
