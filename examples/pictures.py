@@ -13,7 +13,7 @@ import numpy.typing as npt
 from PIL import Image
 
 import motionveil
-from motionveil import drawing, ops
+from motionveil import drawing, imaging
 
 IMAGES = Path(__file__).resolve().parent.parent / "docs" / "images"
 FILM, BEGIN, END = "pexels_gym.mp4", 8.0, 11.6
@@ -26,8 +26,8 @@ def before_and_after(path: Path, start: float, end: float, size: int) -> tuple[F
     with motionveil.open_source(path, start=start or None, end=end, size=size) as source:
         found = list(method.explain(source))
     return (
-        [ops.to_host(frame) for each in found for frame in each.original.frames],
-        [ops.to_host(frame) for each in found for frame in each.obfuscated.frames],
+        [np.asarray(frame) for each in found for frame in each.original.frames],
+        [np.asarray(frame) for each in found for frame in each.obfuscated.frames],
     )
 
 

@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 import torch
 
-from motionveil._core.types import Clip, DeviceFrames, DeviceImage, Float32Array, Point, UInt8Array
+from motionveil._core.types import Clip, Frames, Picture, Float32Array, Point, UInt8Array
 from motionveil.analysis import people
 from motionveil.flow import FlowEstimator
 from motionveil.networks.engine import ModuleSource, cache_folder
@@ -153,7 +153,7 @@ class BrightnessExtractor:
     def __init__(self) -> None:
         self.calls = 0
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         self.calls += len(frames)
         t, h, w, _ = frames.shape
         cells = frames[:, : h // 8 * 8, : w // 8 * 8].reshape(t, h // 8, 8, w // 8, 8, 3).mean((2, 4, 5)) / 255
@@ -171,7 +171,7 @@ class ConstantFlow(FlowEstimator):
     def __init__(self, x: float, y: float) -> None:
         self.motion = (x, y)
 
-    def prepare(self, frame: DeviceImage) -> tuple[int, int]:
+    def prepare(self, frame: Picture) -> tuple[int, int]:
         return frame.shape[0], frame.shape[1]
 
     def between(self, source: tuple[int, int], target: tuple[int, int]) -> Float32Array:

@@ -19,7 +19,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil.networks.boxes import box_iou
 from motionveil.networks.engine import FileSource, load_network
 from motionveil.networks.features import ENCODER_PATH, fitting_size
@@ -68,7 +68,7 @@ def described(photos: Sequence[Photo]) -> list[tuple[list[Tensor], Any]]:
     for photo in photos:
         size = np.array(photo.labels.shape)
         height, width = fitting_size(size[0] * SIDE / size.min(), size[1] * SIDE / size.min(), MULTIPLE)
-        features = encoder(ops.resize_image(photo.images[0], (height, width))[None])
+        features = encoder(imaging.resize_image(photo.images[0], (height, width))[None])
         factors = np.array([1, *[width / size[1], height / size[0]] * 2], np.float32)
         found.append(([_tensor(each) for each in features], photo.persons * factors))
     return found

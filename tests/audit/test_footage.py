@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import OptionError
 from motionveil._core.types import UInt8Array, VideoInfo
 from motionveil.audit.footage import ExcerptChooser, Pair, PairReader, altered_area, interior, shrunk_size
@@ -60,7 +60,7 @@ def test_frames_come_with_what_became_of_them(film: Film) -> None:
 
 def test_a_part_that_was_released_smaller(film: Film) -> None:
     frames = numbered(20)
-    small = np.stack([ops.resize_image(frame, (24, 32)) for frame in frames[5:15]])
+    small = np.stack([imaging.resize_image(frame, (24, 32)) for frame in frames[5:15]])
     window = Window(start=0.2, end=0.6, size=24)
     found = list(pairs(film("a.mkv", frames), film("b.mkv", small), window))
     assert len(found) == 10
@@ -130,7 +130,7 @@ def test_what_was_replaced_is_found(rng: np.random.Generator) -> None:
     output = np.clip(output + rng.normal(0, 2, output.shape), 0, 255).astype(np.uint8)
     found = altered_area(original, output)
     assert found[region].mean() > 0.995
-    near = ops.dilate(region.astype(np.float32), 8) > 0
+    near = imaging.dilate(region.astype(np.float32), 8) > 0
     assert not found[~near].any()
     assert not altered_area(original, original).any()
 
@@ -163,12 +163,12 @@ def test_narrow_regions_have_an_inside() -> None:
 EVERYWHERE = np.ones((60, 80), bool)
 
 
-def region(width: int) -> ops.Mask:
+def region(width: int) -> Mask:
     """The first columns of a frame."""
     return EVERYWHERE & (np.arange(80) < width)
 
 
-def pair(index: int, width: int, people: ops.Mask = EVERYWHERE) -> Pair:
+def pair(index: int, width: int, people: Mask = EVERYWHERE) -> Pair:
     frame = np.zeros((60, 80, 3), np.uint8)
     return Pair(index, Fraction(index, 10), frame, frame + 200, region(width), people)
 

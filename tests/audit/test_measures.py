@@ -15,8 +15,8 @@ import pytest
 from PIL import Image, ImageDraw, ImageFont
 
 import motionveil
-from motionveil import ops
-from motionveil._core.types import DeviceFrames, Float32Array, UInt8Array, VideoInfo
+from motionveil import imaging
+from motionveil._core.types import Frames, Float32Array, UInt8Array, VideoInfo
 from motionveil.audit.detectors import EVERYBODY, Detector, YuNet
 from motionveil.audit.footage import ExcerptChooser, Pair, PairReader, altered_area
 from motionveil.audit.measures import Coverage, PartFinder, Reading, Redetection, measure, middle_of, strides
@@ -84,8 +84,8 @@ def test_files_are_not_closed_under_a_thread_that_reads_them(tmp_path: Path) -> 
     hanging, goes_on, closed = threading.Event(), threading.Event(), list[str]()
 
     class Hanging(BrightnessExtractor):
-        def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
-            if ops.to_host(frames).mean() > 100:
+        def __call__(self, frames: Frames) -> DescriptorGrid:
+            if np.asarray(frames).mean() > 100:
                 hanging.set()
                 goes_on.wait(60)
             return super().__call__(frames)
@@ -189,7 +189,7 @@ def test_a_real_clip(data_dir: Path, weights_dir: Path, tmp_path: Path) -> None:
 SIZE = (80, 160)
 
 
-def pair_of(index: int, altered: ops.Mask, *detections: tuple[str, Float32Array, Float32Array]) -> Pair:
+def pair_of(index: int, altered: Mask, *detections: tuple[str, Float32Array, Float32Array]) -> Pair:
     frame = np.full((*altered.shape, 3), index, np.uint8)
     return Pair(index, Fraction(index, 10), frame, frame + 100, altered, detections=detections)
 

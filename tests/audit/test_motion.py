@@ -8,8 +8,8 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from motionveil import ops
-from motionveil._core.types import DeviceImage, Float32Array, UInt8Array
+from motionveil import imaging
+from motionveil._core.types import Picture, Float32Array, UInt8Array
 from motionveil.audit.footage import Excerpt
 from motionveil.audit.motion import REFERENCE_FILLERS, motion_kept
 from motionveil.flow import DISFlow, FlowEstimator
@@ -20,8 +20,8 @@ from ..conftest import textured
 class Told(FlowEstimator):
     """A stand-in: the flow is written in the first pixels of the frames, x in red and y in green."""
 
-    def prepare(self, frame: DeviceImage) -> UInt8Array:
-        return ops.to_host(frame)
+    def prepare(self, frame: Picture) -> UInt8Array:
+        return np.asarray(frame)
 
     def between(self, source: UInt8Array, target: UInt8Array) -> Float32Array:
         return np.broadcast_to(source[0, 0, :2].astype(np.float32), (30, 40, 2)).copy()

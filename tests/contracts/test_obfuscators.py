@@ -11,7 +11,7 @@ from typing import get_args
 import numpy as np
 import pytest
 
-from motionveil import TemplateLibrary, build_obfuscator, ops
+from motionveil import TemplateLibrary, build_obfuscator, imaging
 from motionveil._core.types import Clip, Region, UInt8Array
 from motionveil.drawing import write_image
 from motionveil.fillers import FILLERS, Filler, MotionNoise
@@ -154,14 +154,14 @@ def test_frames_and_times_do_not_depend_on_how_clips_are_cut(
         clips = clips_of(video, lengths)
         out = run(method, clips)
         assert [(c.start, c.pts, c.frames.shape) for c in out] == [(c.start, c.pts, c.frames.shape) for c in clips]
-        assert np.array_equal(joined(out), ops.to_host(whole.obfuscated.frames))
+        assert np.array_equal(joined(out), np.asarray(whole.obfuscated.frames))
 
 
 def test_where_opacity_is_0_pixels_are_bit_exact_and_where_it_is_1_they_are_the_filling(
     region: Region, filler: Callable[[int | None], Filler], whole: Explained, video: UInt8Array
 ) -> None:
     (filling,) = filler(5).stream([whole.original])
-    assert np.array_equal(ops.to_host(filling), ops.to_host(whole.filling))
+    assert np.array_equal(np.asarray(filling), np.asarray(whole.filling))
     untouched, covered = whole.opacity == 0, whole.opacity == 1
     assert covered.any() or not promises_full_cover(region)
     assert np.array_equal(whole.obfuscated.frames[untouched], video[untouched])

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil import drawing, ops
+from motionveil import drawing, imaging
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, Part, UInt8Array
 from motionveil.fillers import FigureAndGround
@@ -102,8 +102,8 @@ def test_clips_do_not_matter_and_seeds_do() -> None:
 def test_figures_are_lighter_than_the_ground_everywhere(light: bool) -> None:
     frames, masks = film()
     picture = drawn(known(clips_of(frames), masks), light=light).mean(-1)
-    inside = np.stack([ops.dilate(-mask, 4) < 0 for mask in masks])
-    outside = np.stack([ops.dilate(mask, 4) == 0 for mask in masks])
+    inside = np.stack([imaging.dilate(-mask, 4) < 0 for mask in masks])
+    outside = np.stack([imaging.dilate(mask, 4) == 0 for mask in masks])
     assert picture[inside].min() > picture[outside].max() + 15
 
 
@@ -141,7 +141,7 @@ def test_the_ground_moves_with_the_camera_as_one_piece() -> None:
 
 
 def test_camera_motion_is_found_whatever_moves_before_it() -> None:
-    x, y = np.moveaxis(ops.pixel_grid(HEIGHT, WIDTH), -1, 0)
+    x, y = np.moveaxis(imaging.pixel_grid(HEIGHT, WIDTH), -1, 0)
     shift = np.stack([2 + 0.02 * (x - 80) - 0.01 * (y - 60), -1 + 0.01 * (x - 80) + 0.02 * (y - 60)], -1)
     expected = shift.astype(np.float32)
     figure, flow = disc(80, 60, 30), expected.copy()
@@ -181,17 +181,17 @@ def test_everything_is_replaced_and_the_figure_is_handed_on() -> None:
         truth = masks[explained.original.start :][: len(figure)]
         # Cells of the stand-in are 8 pixels wide.
         assert (figure != (truth > 0)).mean() < 0.1
-        assert np.array_equal(ops.to_host(explained.obfuscated.frames), ops.to_host(explained.filling))
+        assert np.array_equal(np.asarray(explained.obfuscated.frames), np.asarray(explained.filling))
         assert explained.obfuscated.what is None
 
 
 def test_whoever_is_missed_is_ground() -> None:
     frames, _ = film()
-    nobody = [replace(clip, frames=ops.to_host(clip.frames) // 9) for clip in clips_of(frames)]
+    nobody = [replace(clip, frames=np.asarray(clip.frames) // 9) for clip in clips_of(frames)]
     (made,) = Selective(
         Selection(Where(), saliency=bright(), on_ground=True), FigureAndGround(seed=1), DISFlow()
     ).stream(nobody)
-    assert ops.to_host(made.frames).max() < 70
+    assert np.asarray(made.frames).max() < 70
 
 
 def test_what_is_excepted_stays_and_the_rest_is_ground() -> None:

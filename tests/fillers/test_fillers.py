@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, UInt8Array
 from motionveil.fillers import FILLERS, Filler
@@ -36,7 +36,7 @@ def filled(filler: Filler, frames: UInt8Array = FRAMES, opacity: Float32Array | 
     (filling,) = filler.stream([clip_of(frames, opacity)])
     assert filling.shape == frames.shape
     assert filling.dtype == np.uint8
-    return ops.to_host(filling)
+    return np.asarray(filling)
 
 
 def disc(radius: float) -> Float32Array:

@@ -8,9 +8,9 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import DependencyError, OptionError
-from motionveil._core.types import DeviceImage, UInt8Array
+from motionveil._core.types import Picture, UInt8Array
 from motionveil.flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator, RAFTFlow, with_motion
 from motionveil.flow.motion import PreparedFrame
 
@@ -37,7 +37,7 @@ def test_constant_motion_is_found(
         matrix = np.array([[1, 0, x - 20], [0, 1, y - 20]], np.float32)
         return np.asarray(cv2.warpAffine(canvas, matrix, size[::-1], flags=cv2.INTER_CUBIC), np.uint8)
 
-    flow = ops.resize_flow(estimator(shifted(0, 0), shifted(*motion)), size)
+    flow = imaging.resize_flow(estimator(shifted(0, 0), shifted(*motion)), size)
     middle = flow[size[0] // 4 : -size[0] // 4, size[1] // 4 : -size[1] // 4].reshape(-1, 2)
     # The small RAFT falls short by up to a fifth of a pixel on such textures, in its authors' code too.
     tolerance = 0.3 if isinstance(estimator, RAFTFlow) else 0.15
@@ -75,7 +75,7 @@ def test_what_has_no_texture_moves_with_what_is_around_it(rng: np.random.Generat
         return np.clip(canvas[20:180, 20 - x : 240 - x] + grain, 0, 255).astype(np.uint8)
 
     def error(reach: float) -> float:
-        flow = ops.resize_flow(DISFlow(reach=reach)(seen(0), seen(3)), (160, 220))
+        flow = imaging.resize_flow(DISFlow(reach=reach)(seen(0), seen(3)), (160, 220))
         return float(np.abs(flow[70:90, 100:120] - (3, 0)).mean())
 
     assert error(DISFlow().reach) < 0.75 * error(0)
@@ -90,7 +90,7 @@ def test_every_frame_is_prepared_once(rng: np.random.Generator) -> None:
     class Counting(DISFlow):
         prepared = 0
 
-        def prepare(self, frame: DeviceImage) -> PreparedFrame:
+        def prepare(self, frame: Picture) -> PreparedFrame:
             self.prepared += 1
             return super().prepare(frame)
 

@@ -24,7 +24,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.video import open_source
 
@@ -61,7 +61,7 @@ def read_pair(clips: Path, pair: Pair) -> tuple[UInt8Array, UInt8Array]:
     found: dict[int, UInt8Array] = {}
     with open_source(clips / pair.clip) as source:
         for clip in source:
-            found |= {clip.start + i: frame for i, frame in enumerate(ops.to_host(clip.frames))}
+            found |= {clip.start + i: frame for i, frame in enumerate(np.asarray(clip.frames))}
             if pair.source in found and pair.target in found:
                 break
     first, second = (found[i][: pair.height, : pair.width] for i in (pair.source, pair.target))

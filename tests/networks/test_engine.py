@@ -17,7 +17,7 @@ import pytest
 import torch
 from torch import nn
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import DependencyError, OptionError, WeightsError
 from motionveil._core.types import Float32Array
 from motionveil.networks.engine import ENGINES, FileSource, ModuleSource, load_network, read_checkpoint, read_vector
@@ -53,7 +53,7 @@ def images(rng: np.random.Generator) -> Any:
 
 @pytest.fixture
 def exact(images: Any) -> Float32Array:
-    return ops.to_host(load_network(Built("exact").source, engine="torch", precision="f32")(images)[0])
+    return load_network(Built("exact").source, engine="torch", precision="f32")(images)[0]
 
 
 def cosines(first: Float32Array, second: Float32Array) -> Float32Array:
@@ -70,7 +70,7 @@ def test_saliency_of_openvino_equals_that_of_torch(
     found = network(images)[0]
     assert precision in network.engine
     assert found.shape == exact.shape == (3, 8, 11, 128)
-    assert cosines(exact, ops.to_host(found)).mean() <= tolerance
+    assert cosines(exact, found).mean() <= tolerance
 
 
 def test_converted_networks_are_kept(images: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -110,7 +110,7 @@ np.save(sys.argv[2], network(np.load(sys.argv[1]))[1])
 def test_eight_bits_give_the_same_on_every_processor(tmp_path: Path, instructions: str) -> None:
     photo = np.asarray(pytest.importorskip("skimage.data").astronaut(), np.uint8)
     # Processors without VNNI cut off large sums; cosines were wrong by up to 0.38 there, and people were missed.
-    image = ops.resize_image(photo, (256, 256))[None]
+    image = imaging.resize_image(photo, (256, 256))[None]
     np.save(tmp_path / "image.npy", image)
     paths = [str(tmp_path / name) for name in ("image.npy", "found.npy")]
     environment = {**os.environ, "ONEDNN_MAX_CPU_ISA": instructions, "MOTIONVEIL_CACHE": str(tmp_path)}
@@ -132,7 +132,7 @@ def test_compiled_networks_are_kept(rng: np.random.Generator, monkeypatch: pytes
     frame = rng.integers(0, 256, (1, 64, 96, 3), np.uint8)
 
     def run() -> Float32Array:
-        return ops.to_host(load_network(FileSource.read(ENCODER_PATH), engine="openvino")(frame)[0])
+        return load_network(FileSource.read(ENCODER_PATH), engine="openvino")(frame)[0]
 
     expected = run()
     (kept,) = tmp_path.iterdir()

@@ -13,7 +13,7 @@ from unittest import mock
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import OptionError, WeightsError
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.flow import RAFTFlow, with_motion
@@ -102,7 +102,7 @@ def test_equals_the_authors_code_on_real_frames(pair: Pair, weights_dir: Path, d
     flow = RAFTFlow(weights_dir / "raft-small.pth", iterations=pair.iterations, engine="torch", precision="f32")(
         *frames
     )
-    assert difference(lattice(np.moveaxis(ops.to_host(flow), 2, 0)), golden[f"flow_{number}"]) < TOLERANCE
+    assert difference(lattice(np.moveaxis(flow, 2, 0)), golden[f"flow_{number}"]) < TOLERANCE
 
 
 @pytest.mark.parametrize("size", ARCHITECTURES)

@@ -10,7 +10,7 @@ import pytest
 import torch
 from PIL import Image
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import OptionError, TemplateError, WeightsError
 from motionveil._core.types import Point
 from motionveil.networks.features import BACKBONES, ViTEncoder
@@ -26,7 +26,7 @@ from ..golden.random_vit import NARROW, random_vit
 def test_lanczos_equals_pillow(size: tuple[int, int], rng: np.random.Generator) -> None:
     image = rng.integers(0, 256, (240, 320, 3), np.uint8)
     expected = np.asarray(Image.fromarray(image).resize(size[::-1], Image.Resampling.LANCZOS)).astype(int)
-    difference = np.abs(ops.resize_lanczos(image, size).astype(int) - expected)
+    difference = np.abs(imaging.resize_lanczos(image, size).astype(int) - expected)
     assert difference.max() <= 1
     assert (difference > 0).mean() < 0.002
 
@@ -58,7 +58,7 @@ def test_descriptors_are_those_of_the_resized_frame(random_vit_file: Path, rng: 
         random_vit(**NARROW), size=(64, 85), stride=8, mean=(0.485, 0.456, 0.406), std=(0.229, 0.224, 0.225)
     )
     with torch.inference_mode():
-        expected = network(torch.from_numpy(ops.resize_lanczos(frame, (64, 85)))[None])
+        expected = network(torch.from_numpy(imaging.resize_lanczos(frame, (64, 85)))[None])
     np.testing.assert_allclose(encoder(frame[None]).descriptors, expected.numpy(), atol=1e-5)
 
 

@@ -7,7 +7,7 @@ from itertools import pairwise
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.flow import DISFlow
@@ -68,9 +68,9 @@ def test_noise_wraps_around_seamlessly(rng: np.random.Generator) -> None:
 @pytest.mark.parametrize("transport", ["particles", "accumulated", "first_frame"])
 def test_zero_flow_keeps_the_noise_bit_for_bit(transport: Transport, grain: float, rng: np.random.Generator) -> None:
     field = NoiseField(96, 128, transport=transport, grain=grain, generator=rng)
-    first = ops.to_host(field.advance(None))
+    first = field.advance(None)
     for _ in range(20):
-        assert np.array_equal(ops.to_host(field.advance(np.zeros((96, 128, 2), np.float32))), first)
+        assert np.array_equal(field.advance(np.zeros((96, 128, 2), np.float32)), first)
 
 
 @pytest.mark.parametrize("transport", ["particles", "accumulated"])
@@ -82,8 +82,8 @@ def test_noise_moves_with_the_scene(
     """Known flow: after n frames the noise has moved by n times the motion."""
     height, width = 240, 320
     field = NoiseField(height, width, grain=grain, transport=transport, generator=rng)
-    frames = [ops.to_host(field.advance(None))] + [
-        ops.to_host(field.advance(constant(height, width, *motion))) for _ in range(10)
+    frames = [field.advance(None)] + [
+        field.advance(constant(height, width, *motion)) for _ in range(10)
     ]
     x, y = measured_shift(frames[0], frames[10])
     assert x / 10 == pytest.approx(motion[0], abs=0.1)
@@ -93,8 +93,8 @@ def test_noise_moves_with_the_scene(
 def test_first_frame_noise_stands_still_under_constant_motion(rng: np.random.Generator) -> None:
     """Eq. 4 taken literally: one jump, then nothing."""
     field = NoiseField(240, 320, transport="first_frame", grain=12, generator=rng)
-    frames = [ops.to_host(field.advance(None))] + [
-        ops.to_host(field.advance(constant(240, 320, 2, 0))) for _ in range(5)
+    frames = [field.advance(None)] + [
+        field.advance(constant(240, 320, 2, 0)) for _ in range(5)
     ]
     assert measured_shift(frames[0], frames[1])[0] == pytest.approx(2, abs=0.1)
     for before, after in pairwise(frames[1:]):
@@ -114,8 +114,8 @@ def test_noise_moves_with_a_picture_that_moves(motion: tuple[float, float], rng:
         frames.append(np.asarray(cv2.warpAffine(canvas, matrix, (width, height), flags=cv2.INTER_CUBIC), np.uint8))
     flow = DISFlow()
     field = NoiseField(height, width, generator=rng)
-    noise = [ops.to_host(field.advance(None))]
-    noise += [ops.to_host(field.advance(flow(now, before))) for before, now in pairwise(frames)]
+    noise = [field.advance(None)]
+    noise += [field.advance(flow(now, before)) for before, now in pairwise(frames)]
     x, y = measured_shift(noise[0], noise[-1])
     assert x / count == pytest.approx(motion[0], abs=0.1)
     assert y / count == pytest.approx(motion[1], abs=0.1)
@@ -123,18 +123,18 @@ def test_noise_moves_with_a_picture_that_moves(motion: tuple[float, float], rng:
 
 def test_flow_on_another_grid_moves_the_noise_as_far(rng: np.random.Generator) -> None:
     field = NoiseField(240, 320, generator=rng)
-    first = ops.to_host(field.advance(None))
+    first = field.advance(None)
     later = first
     for _ in range(5):
-        later = ops.to_host(field.advance(constant(120, 80, 0.5, 1.0)))  # 2 px in x, 2 px in y at full size
+        later = field.advance(constant(120, 80, 0.5, 1.0))  # 2 px in x, 2 px in y at full size
     x, y = measured_shift(first, later)
     assert (x / 5, y / 5) == pytest.approx((2, 2), abs=0.1)
 
 
 def test_a_cut_starts_at_another_place(rng: np.random.Generator) -> None:
     field = NoiseField(120, 160, generator=rng)
-    first = ops.to_host(field.advance(None))
-    assert np.abs(ops.to_host(field.advance(None)).astype(int) - first).mean() > 20
+    first = field.advance(None)
+    assert np.abs(field.advance(None).astype(int) - first).mean() > 20
 
 
 def zoom(height: int, width: int, rate: float) -> Float32Array:
@@ -152,10 +152,10 @@ def test_noise_is_born_again_before_it_is_drawn_out(rng: np.random.Generator) ->
     """A zoom by 2 % per frame for 200 frames would enlarge the grain fiftyfold."""
     flow = zoom(120, 160, 0.02)
     field = NoiseField(120, 160, transport="accumulated", grain=8, generator=rng)
-    fresh = drawn_out(ops.to_host(field.advance(None)))
+    fresh = drawn_out(field.advance(None))
     contrast = []
     for t in range(200):
-        noise = ops.to_host(field.advance(flow))
+        noise = field.advance(flow)
         contrast.append(float(noise.std()))
         if t > 20:
             assert drawn_out(noise) > 0.25 * fresh, t
@@ -227,7 +227,7 @@ def test_what_tears_is_relaxed_and_the_rest_is_left_alone(
 @pytest.mark.parametrize(("size", "grain"), [((480, 640), 12), ((1080, 1920), 27), ((256, 340), 6.4), ((64, 64), 4)])
 def test_the_grain_goes_with_the_frame(size: tuple[int, int], grain: float) -> None:
     def noise(chosen: float | None) -> UInt8Array:
-        return ops.to_host(NoiseField(*size, grain=chosen, generator=np.random.default_rng(3)).advance(None))
+        return NoiseField(*size, grain=chosen, generator=np.random.default_rng(3)).advance(None)
 
     assert np.array_equal(noise(None), noise(grain))
 
@@ -241,7 +241,7 @@ def test_bad_settings_are_refused(rng: np.random.Generator) -> None:
 
 def test_seeds_repeat_and_entropy_does_not() -> None:
     def first(seed: int | None) -> UInt8Array:
-        return ops.to_host(NoiseField(64, 96, statistics=KINETICS, generator=np.random.default_rng(seed)).advance(None))
+        return NoiseField(64, 96, statistics=KINETICS, generator=np.random.default_rng(seed)).advance(None)
 
     assert np.array_equal(first(3), first(3))
     assert not np.array_equal(first(None), first(None))

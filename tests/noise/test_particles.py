@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.types import Float32Array
 from motionveil.noise import NoiseField, hidden_motion, with_stiff_heads
 from motionveil.noise.particles import ParticleField
@@ -113,7 +113,7 @@ def test_there_are_particles_only_where_noise_is_seen(rng: np.random.Generator) 
 def test_palettes() -> None:
     def noise(palette: str) -> Float32Array:
         field = NoiseField(240, 320, palette=palette, generator=np.random.default_rng(2))  # type: ignore[arg-type]
-        return ops.to_host(field.advance(None)).astype(np.float32)
+        return field.advance(None).astype(np.float32)
 
     grey, calm, rainbow, indigo = (noise(name) for name in ("grey", "calm", "rainbow", "indigo"))
     assert np.ptp(grey, axis=-1).max() == 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil.noise import NoiseField, relief
 
 
@@ -44,5 +44,5 @@ def test_noise_takes_the_light() -> None:
     field = NoiseField(160, 240, generator=np.random.default_rng(1))
     light = np.zeros((40, 60), np.float32)
     light[:, :30], light[:, 30:] = 0.8, -0.8
-    noise = ops.to_host(field.advance(None, opacity, light)).astype(float)
+    noise = field.advance(None, opacity, light).astype(float)
     assert noise[60:100, 85:110].mean() > noise[60:100, 130:155].mean() + 60

@@ -13,7 +13,7 @@ import pytest
 import motionveil
 from motionveil import drawing
 from motionveil._core.errors import OptionError, OutputError, TemplateError
-from motionveil._core.types import DeviceFrames, UInt8Array, VideoInfo
+from motionveil._core.types import Frames, UInt8Array, VideoInfo
 from motionveil.fillers import MotionNoise
 from motionveil.flow import DISFlow
 from motionveil.obfuscation.obfuscators import Selective
@@ -122,7 +122,7 @@ def test_a_folder_in_a_folder_out(tmp_path: Path, method: Selective, rng: np.ran
 
 def test_an_error_in_the_middle_leaves_nothing(video: Path, tmp_path: Path) -> None:
     class Breaks(BrightnessExtractor):
-        def __call__(self, frames: DeviceFrames) -> motionveil.DescriptorGrid:
+        def __call__(self, frames: Frames) -> motionveil.DescriptorGrid:
             if self.calls == 3:
                 raise OptionError("enough")
             return super().__call__(frames)

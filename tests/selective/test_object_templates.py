@@ -9,9 +9,9 @@ import pytest
 from click.testing import CliRunner
 from PIL import Image
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.errors import OptionError, TemplateError
-from motionveil._core.types import DeviceFrames, Point, UInt8Array
+from motionveil._core.types import Frames, Point, UInt8Array
 from motionveil.cli.template import show
 from motionveil.networks.features import DescriptorGrid
 from motionveil.obfuscation.methods import build_obfuscator
@@ -36,9 +36,9 @@ class ColourExtractor:
     fingerprint = "colours"
     channels = 64
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         t, h, w, _ = frames.shape
-        cells = ops.to_host(frames).reshape(t, h // 8, 8, w // 8, 8, 3).mean((2, 4)) / 255
+        cells = np.asarray(frames).reshape(t, h // 8, 8, w // 8, 8, 3).mean((2, 4)) / 255
         cells = np.concatenate([cells, np.full((*cells.shape[:3], self.channels - 3), 0.01)], -1)
         cells /= np.linalg.norm(cells, axis=-1, keepdims=True)
         return DescriptorGrid(cells.astype(np.float32), Point(8, 8), Point(3.5, 3.5))

@@ -8,7 +8,7 @@ import av
 import numpy as np
 import pytest
 
-from motionveil import ops
+from motionveil import imaging
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.video import colour, open_source
 from motionveil.video.colour import HLG, PQ, YuvConverter, hlg_to_scene, over_black, pq_to_nits
@@ -190,9 +190,9 @@ def test_usual_frames_may_stay_as_they_are_stored(
     with open_source(film, size=size) as usual, open_source(film, size=size, planar=True) as source:
         expected = np.concatenate([clip.frames for clip in usual])
         found = [frame for clip in source for frame in clip.frames]
-    assert all(isinstance(frame, ops.Planar) == stays for frame in found)
-    np.testing.assert_allclose(np.stack([ops.to_host(frame) for frame in found]).astype(int), expected, atol=2)
+    assert all(isinstance(frame, Planar) == stays for frame in found)
+    np.testing.assert_allclose(np.stack([np.asarray(frame) for frame in found]).astype(int), expected, atol=2)
     if stays and size is None:
-        assert isinstance(found[2], ops.Planar)
+        assert isinstance(found[2], Planar)
         encoded = YuvConverter("yuv420p")(found[2])
         np.testing.assert_array_equal(encoded.to_ndarray(), frames[2].to_ndarray())

@@ -9,7 +9,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from motionveil import Clip, Networks, OptionError, Rectangle, Where, ops
+from motionveil import Clip, Networks, OptionError, Rectangle, Where, imaging
 from motionveil_bench.arrays import Float32Array
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation, Silhouette, Throughout, get_obfuscation
 
@@ -58,7 +58,7 @@ def test_whole_frames_change_everywhere(name: str) -> None:
     assert found is not None
     clips = _clips()
     (made,) = found.make(found.networks(), lambda: None).stream(clips)
-    changed = (ops.to_host(made.frames) != clips[0].frames).any(-1)
+    changed = (np.asarray(made.frames) != clips[0].frames).any(-1)
     assert changed.mean() > 0.95
 
 
@@ -120,4 +120,4 @@ def test_nothing_of_the_picture_passes_through_a_silhouette() -> None:
     where = Where(hide=(), areas=(Rectangle(10, 10, 20, 20),))
     method = Obfuscation(OBFUSCATIONS["secure"].preset, where, silhouette=True).make(Networks("secure"), lambda: None)
     (made,) = method.stream(_clips())
-    assert set(np.unique(ops.to_host(made.frames))) == {0, 255}
+    assert set(np.unique(np.asarray(made.frames))) == {0, 255}

@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import Clip, Encoding, InputError, OutputError, VideoInfo, VideoWriter, drawing, ops
+from motionveil import Clip, Encoding, InputError, OutputError, VideoInfo, VideoWriter, drawing, imaging
 from motionveil_bench.datasets import Procedural
 from motionveil_bench.datasets.page import STRIPS, choose_clips, label_of, window_of, write_page
 from motionveil_bench.datasets.procedural import make
@@ -78,7 +78,7 @@ def seen(root: Path, record: Record) -> Iterator[int]:
     window, _ = window_of(root, record)
     with window.open(root / record.source) as reader:
         for clip in reader:
-            yield from (int(frame.mean()) for frame in ops.to_host(clip.frames))
+            yield from (int(frame.mean()) for frame in np.asarray(clip.frames))
 
 
 def test_only_the_frames_of_the_clip_are_read(tmp_path: Path) -> None:

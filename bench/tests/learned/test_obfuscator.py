@@ -13,7 +13,7 @@ from tests.conftest import clips_of, textured
 from tests.pipeline.test_obfuscation import read, write
 
 import motionveil
-from motionveil import Clip, OptionError, ops
+from motionveil import Clip, OptionError, imaging
 from motionveil_bench.arrays import UInt8Array
 from motionveil_bench.learned import DEGRADATIONS, Degradation, Fit, LearnedObfuscator
 from motionveil_bench.learned.degradations import PictureDegradation
@@ -54,7 +54,7 @@ def test_counts_sizes_and_times_are_kept_and_cutting_does_not_matter(name: str, 
     whole = list(method.stream(clips_of(frames)))
     assert whole[0].frames.shape == frames.shape
     assert whole[0].frames.dtype == np.uint8
-    assert not np.array_equal(ops.to_host(whole[0].frames), frames)
+    assert not np.array_equal(np.asarray(whole[0].frames), frames)
     for lengths in ([1] * 7, [3, 3, 1], [2, 5]):
         clips = clips_of(frames, lengths)
         made = list(method.stream(clips))

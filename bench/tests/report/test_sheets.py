@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import DescriptorGrid, DeviceFrames, DeviceImage, FlowEstimator, Point, Template, WeightsError, ops
+from motionveil import DescriptorGrid, Frames, Picture, FlowEstimator, Point, Template, WeightsError, imaging
 from motionveil_bench.arrays import Float32Array, UInt8Array
 from motionveil_bench.learned import build_degradation, save_learned
 from motionveil_bench.report import Sheet, sheets
@@ -22,7 +22,7 @@ class Halves:
     fingerprint = "halves"
     channels = 2
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         descriptors = np.zeros((len(frames), 4, 8, 2), np.float32)
         descriptors[:, :, :4, 0] = descriptors[:, :, 4:, 1] = 1
         return DescriptorGrid(descriptors, Point(8, 8), Point(3.5, 3.5))
@@ -31,8 +31,8 @@ class Halves:
 class Shift(FlowEstimator):
     """Motion by the difference of two frames' brightness, to the right, on a grid an eighth as fine."""
 
-    def prepare(self, frame: DeviceImage) -> float:
-        return float(ops.to_host(frame).mean())
+    def prepare(self, frame: Picture) -> float:
+        return float(np.asarray(frame).mean())
 
     def between(self, source: float, target: float) -> Float32Array:
         return np.full((4, 8, 2), (abs(source - target), 0), np.float32)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import IntEnum
 from fractions import Fraction
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 import numpy as np
 import numpy.typing as npt
@@ -17,36 +17,25 @@ UInt8Array = npt.NDArray[np.uint8]
 UInt16Array = npt.NDArray[np.uint16]
 Float32Array = npt.NDArray[np.float32]
 
-_Element_co = TypeVar("_Element_co", bound=np.generic, covariant=True)
+Mask = npt.NDArray[np.bool_]
 
 
-class DeviceArray(Protocol[_Element_co]):
-    """A NumPy array or planar frames; generic in the type of its elements.
-
-    Use the functions of `ops` on it, or get a NumPy array with `ops.to_host`.
-    """
+class Picture(Protocol):
+    """An image (H, W, 3) uint8 RGB: an array, or `Planar`. `np.asarray` gives an array in both cases."""
 
     @property
     def shape(self) -> tuple[int, ...]: ...
-    @property
-    def ndim(self) -> int: ...
-    @property
-    def dtype(self) -> np.dtype[_Element_co]: ...
     def __getitem__(self, key: Any, /) -> Any: ...
+    def __array__(self) -> UInt8Array: ...
 
 
-DeviceImage = DeviceArray[np.uint8]
-"""One image, (H, W, 3) or (H, W) uint8: a NumPy array or `ops.Planar`."""
+class Frames(Picture, Protocol):
+    """Frames (T, H, W, 3) uint8 RGB: an array, or `PlanarFrames`."""
 
-
-class DeviceFrames(DeviceArray[np.uint8], Protocol):
-    """Frames (T, H, W, 3) uint8: a NumPy array or `ops.PlanarFrames`.
-
-    `open_source` gives NumPy arrays unless `planar` is set. `ops.to_host` gives one in every case.
-    """
-
+    @property
+    def dtype(self) -> np.dtype[Any]: ...
     def __len__(self) -> int: ...
-    def __iter__(self) -> Iterator[DeviceImage]: ...
+    def __iter__(self) -> Iterator[Any]: ...
 
 
 class Point(NamedTuple):
@@ -97,7 +86,7 @@ class Silhouette(NamedTuple):
     head: Float32Array | None = None
 
 
-@dataclass(frozen=True, repr=False)
+@dataclass(frozen=True, eq=False, repr=False)
 class Clip:
     """Consecutive frames of a video: the unit of streaming. Results never depend on how a video is divided into clips.
 
@@ -117,7 +106,7 @@ class Clip:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
     """
 
-    frames: DeviceFrames
+    frames: Frames
     start: int
     pts: tuple[Fraction, ...]
     flow_to_previous: tuple[Float32Array | None, ...] | None = None
@@ -127,7 +116,7 @@ class Clip:
     plates: tuple[UInt8Array | None, ...] | None = None
 
     def __post_init__(self) -> None:
-        if self.frames.ndim != 4 or self.frames.shape[3] != 3 or self.frames.dtype != np.uint8:
+        if len(self.frames.shape) != 4 or self.frames.shape[3] != 3 or self.frames.dtype != np.uint8:
             raise OptionError(
                 f"a clip's frames must be (T, H, W, 3) uint8, not {tuple(self.frames.shape)} {self.frames.dtype}"
             )
@@ -137,26 +126,32 @@ class Clip:
     def __len__(self) -> int:
         return len(self.frames)
 
-    def __repr__(self) -> str:
-        t, h, w, _ = self.frames.shape
-        when = f", {float(self.pts[0]):.3f}–{float(self.pts[-1]):.3f} s" if self.pts else ""
-        return f"Clip(frames {self.start}–{self.start + t - 1}, {w}x{h}{when})"
+    def per_frame(self) -> Iterator[tuple[Picture, Float32Array, UInt8Array | None, Float32Array | None]]:
+        """Each frame with its opacity, its entry of `what`, and its flow."""
+        assert self.opacity is not None
+        unknown = (None,) * len(self)
+        return zip(self.frames, self.opacity, self.what or unknown, self.flow_to_previous or unknown, strict=True)
 
 
 class Region(Protocol):
-    """Where to replace pixels. Holds settings only; the state for one video lives in the generator of `stream`.
-
-    Example:
-        ```
-        region: Region = Rectangle(0, 0, 200, 80)
-        ```
-    """
+    """Where to replace pixels. Holds settings only; the state for one video lives in the generator of `stream`."""
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity masks (T, H, W) float32 for each clip (with `flow_to_previous`): 0 keeps pixels, 1 replaces them.
 
         May read some frames ahead.
         """
+
+
+class Filler(Protocol):
+    """Makes replacement pixels. Holds settings only; the state for one video lives in the generator of `stream`."""
+
+    @property
+    def independent(self) -> bool:
+        """Whether pixels at opacity 1 reveal nothing about the original but motion and outline."""
+
+    def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
+        """The filling (T, H, W, 3) uint8 for each clip, which has `flow_to_previous` and `opacity`."""
 
 
 @dataclass(frozen=True)

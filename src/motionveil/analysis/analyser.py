@@ -10,12 +10,12 @@ from typing import Any
 
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.concurrency import fork
-from .._core.types import Clip, Float32Array, UInt8Array
+from .._core.types import Clip, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of
-from ..scene.scene import FRINGE, PERSON, Box, Detection, Keyframe, Mask, Track, union
+from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union
 from ..scene.storage import Scene
 from .keyframes import Frame, changes, frames_of, gestures, owners_of, places_of, stretches_of, unexplained
 from .landmarks import with_colours, with_landmarks
@@ -23,7 +23,8 @@ from .opinion import Opinion
 from .people import PeopleFinder, joined_at_seam
 from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
 from .smoothing import smoothed
-from .things import BoxDetector, ThingFinder, boxes_on_grid
+from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
+from .things import ThingFinder
 from .tracking import Tracker
 from .tuning import Tuning
 
@@ -47,7 +48,8 @@ class Analyser:
     Attributes:
         people: Finds people; None if they are not needed.
         landmarks: Finds their joints, fingers and heads.
-        second: A second detector of people.
+        sources: Say where else there are people.
+        segmenter: Finds the masks of those whom only the sources know. Without one, their boxes are covered.
         things: Find everything else.
         every: The largest distance between keyframes, in frames.
         wraps: Whether the left and the right edge of the frames meet, as in 360° video.
@@ -55,7 +57,8 @@ class Analyser:
 
     people: PeopleFinder | None
     landmarks: LandmarkEstimator | None = None
-    second: BoxDetector | None = None
+    sources: Sequence[PeopleSource] = ()
+    segmenter: BoxSegmenter | None = None
     things: Sequence[ThingFinder] = ()
     tuning: Tuning = field(default_factory=Tuning)
     every: int = 1_000
@@ -75,13 +78,17 @@ class Analyser:
             scene.add(keyframes)
             yield keyframes[-1].index + 1
 
+    def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
+        """Yield the tracked keyframes of a video, without refinement."""
+        return chain.from_iterable(self._tracked(frames_of(clips, self.tuning), Tracker(self.tuning)))
+
     def live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         """Yield the refined keyframes of a video that can be read only once, about a second late.
 
         Pieces of tracks are not joined. tracks: is kept up to date with the people in the last keyframe.
         """
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
-        tracked = chain.from_iterable(self._tracked(frames_of(clips, tuning), Tracker(tuning)))
+        tracked = self.keyframes(clips)
         windows, firsts = fork(_with_future(summarise(tracked, summaries, tuning), tuning.look_ahead))
         for window, keyframe in zip(windows, carried((each[0] for each in firsts), summaries, tuning), strict=True):
             *_, keyframe = carried(reversed([keyframe, *window[1:]]), summaries, tuning, backwards=True)
@@ -151,19 +158,31 @@ class Analyser:
         look = self._look(both[index], opinion, [*expected, *places])
         return [*self._between(first, frames[:index], look), look, *self._between(look, frames[index:], last)]
 
+    def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
+        """Who and what is in a single frame (H, W, 3) uint8 RGB."""
+        return [*self._people(image, index, None, ())[0], *(each for finder in self.things for each in finder(image))]
+
     def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
-        image, people = ops.to_host(frame.image), list[Detection]()
-        grid = frame.grey.shape[0], frame.grey.shape[1]
-        if self.people is not None:
-            boxes = [] if self.second is None or opinion else boxes_on_grid(self.second, image)
-            people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
-            people += _overlooked(boxes, union(people, grid))
-            picture = ops.resize_image(image, grid)
-            people = people if self.landmarks is None else with_landmarks(people, image, grid, self.landmarks)
-            people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
+        image = np.asarray(frame.image)
+        people, opinion = self._people(image, frame.index, opinion, places)
         things = [each for finder in self.things for each in finder(image)]
-        return _Look(frame, opinion, (*people, *things), owners_of(people, grid))
+        return _Look(frame, opinion, (*people, *things), owners_of(people, grid_of(*image.shape[:2])))
+
+    def _people(
+        self, image: UInt8Array, index: int, opinion: Opinion | None, places: Sequence[Box]
+    ) -> tuple[list[Detection], Opinion | None]:
+        if self.people is None:
+            return [], None
+        grid = grid_of(*image.shape[:2])
+        boxes = [box for source in self.sources for box in on_grid(source(image, index, opinion is None), image)]
+        people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
+        people += overlooked(image, boxes, union(people, grid), self.segmenter)
+        people = people if self.landmarks is None else with_landmarks(people, image, grid, self.landmarks)
+        picture = imaging.resize_image(image, grid)
+        return [
+            with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)
+        ], opinion
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:
@@ -191,14 +210,6 @@ def _moved(detections: Iterable[Detection], flow: Float32Array, grid: tuple[int,
     """The boxes of people, moved along a flow."""
     size = grid[0], grid[1]
     return [each.shifted(*shift_of(each, flow, size)).box for each in detections if each.label == PERSON]
-
-
-def _overlooked(boxes: Iterable[tuple[Box, float]], covered: Mask) -> Iterator[Detection]:
-    """Those whom only the second detector sees. Their boxes are covered, as nothing more is known of them."""
-    for (left, top, right, bottom), score in boxes:
-        if (inside := covered[top:bottom, left:right]).mean() < 0.1:
-            cells: UInt8Array = np.full(inside.shape, FRINGE, np.uint8)
-            yield Detection(left, top, cells, score)
 
 
 def _with_future(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[list[Keyframe]]:

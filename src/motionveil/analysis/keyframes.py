@@ -9,12 +9,12 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from .. import ops
-from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
+from .. import imaging
+from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
 from ..scene.keypoints import HANDS, size_of_hand
-from ..scene.motion import FLOW_STEPS, sampled, source_points, warped
-from ..scene.scene import Box, Detection, Mask, grid_of, slices
+from ..scene.motion import FLOW_STEPS, source_points, warped
+from ..scene.scene import Box, Detection, grid_of, slices
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
@@ -30,7 +30,7 @@ class Frame:
 
     index: int
     time: float
-    image: DeviceImage
+    image: Picture
     grey: UInt8Array
     flow: Float32Array | None
     is_fading: bool
@@ -39,17 +39,17 @@ class Frame:
 def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
     recent = deque[UInt8Array](maxlen=2 * _FADE + 1)
-    for clip in with_motion(clips, DISFlow().for_masks()):
+    for clip in with_motion(clips, DISFlow(short_side=180, refinements=1)):
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
         for index, (image, flow) in enumerate(zip(clip.frames, clip.flow_to_previous or (), strict=True)):
-            grey, motion = ops.to_host(ops.resize_grey(image, grid)), None
+            grey, motion = imaging.resize_grey(image, grid), None
             if flow is None:
                 recent.clear()
             else:
-                steps = np.rint(ops.resize_flow(ops.to_host(flow), coarse) * FLOW_STEPS)
+                steps = np.rint(imaging.resize_flow(flow, coarse) * FLOW_STEPS)
                 motion = np.asarray(steps / FLOW_STEPS, np.float32)
-            recent.append(ops.resize_image(grey, (2 * coarse[0], 2 * coarse[1])))
+            recent.append(imaging.resize_image(grey, (2 * coarse[0], 2 * coarse[1])))
             triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
             yield Frame(clip.start + index, float(clip.pts[index]), image, grey, motion, is_fading)
@@ -95,8 +95,8 @@ def unexplained(frame: Frame, neighbours: Sequence[Neighbour], tuning: Tuning) -
     new, is_gone = np.ones(frame.grey.shape, bool), False
     for grey, owners, flow in neighbours:
         points = source_points(flow, grey.shape)
-        is_other = differs(frame.grey, sampled(grey, points), tuning.unexplained_level)
-        moved = sampled(owners, points, nearest=True)
+        is_other = differs(frame.grey, imaging.sample(grey, points), tuning.unexplained_level)
+        moved = imaging.sample(owners, points, nearest=True)
         # Beside whatever moves, flow drags the background along.
         new &= is_other & (moved == 0) & ((owners > 0) | differs(frame.grey, grey, tuning.unexplained_level))
         before, after = (np.bincount(each[::2, ::2].ravel(), minlength=256)[1:] for each in (owners, moved * ~is_other))
@@ -148,7 +148,7 @@ def changes(
     the keyframe to the previous one. covered: its detections, which do not move with the camera.
     """
     gain = float(np.median((grey[::8, ::8] + 1.0) / (reference[::8, ::8] + 1.0)))
-    reference = np.asarray(cv2.convertScaleAbs(reference, alpha=gain), np.uint8)
+    reference = cv2.convertScaleAbs(reference, alpha=gain)
     changed = differs(grey, reference, tuning.changed_level)
     if (camera := camera_motion(flow, covered.astype(np.float32))) is not None:
         moving = differs(grey, warped(reference, camera), tuning.changed_level)

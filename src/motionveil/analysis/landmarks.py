@@ -13,12 +13,12 @@ import cv2
 import numpy as np
 from scipy.optimize import linear_sum_assignment
 
-from .. import ops
-from .._core.types import BODY_PARTS, Float32Array, UInt8Array
+from .. import imaging
+from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator, Pose, Square
 from ..scene.keypoints import BODY, ELBOW, HANDS, INDEX, KEYPOINTS, PINKY, VISIBLE, WRIST, Head, reach_of, unit
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, Detection, Mask, cropped, slices, united, whole
+from ..scene.scene import FRINGE, HEAD, Detection, cropped, slices, united, whole
 
 _BODY_SIZE = 0.2  # of the short side, from which people get joints
 _FACE_SIZE, _HAND_SIZE = 24, 22  # in pixels, from which faces and hands get landmarks
@@ -44,7 +44,9 @@ def with_landmarks(
 ) -> list[Detection]:
     """Set the keypoints and heads of the people in a frame (H, W, 3) uint8 RGB, and refine their silhouettes."""
     scale = min(2.0, frame.shape[0] / grid[0])
-    finder = _Finder(estimator, ops.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid)
+    finder = _Finder(
+        estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
+    )
     people, heads = _with_faces(people, finder.faces(people), grid)
     return [
         finder.described(each, heads.get(index), [other for other in people if other is not each])
@@ -73,7 +75,7 @@ def _with_faces(
         face = cropped(outline * np.uint8(_FACE_PART), whole(grid), _CONFIRMED)
         if face is not None and row in owners:
             others = np.any([each for each in outlines if each is not outline], 0)
-            claimed = ops.dilate_mask(outline, 0.1 * np.sqrt(outline.sum())) & ~others
+            claimed = imaging.dilate(outline, 0.1 * np.sqrt(outline.sum())) & ~others
             for column, person in enumerate(people):
                 is_rival = column not in owners.values() and affinity[row, column] > 0.7 * affinity[row, owners[row]]
                 people[column] = person if column == owners[row] or is_rival else _without(person, claimed)
@@ -110,7 +112,7 @@ class _Finder:
         """The landmarks (468, 3) of each large face."""
         size = np.array(self.image.shape[1::-1], np.float32)
         is_filled = any(np.isin(each.cells, HEAD).sum() > 0.4 * np.prod(self.grid) for each in people)
-        squares = self.estimator.faces(self.image, Square((size - 1) / 2, float(size.max()) * (1 + 2 * is_filled)))
+        squares = self.estimator.faces(self.image, Square((size - 1) * np.float32(0.5), float(size.max()) * (1 + 2 * is_filled)))
         found = (self._face(square) for square in squares if square.side >= 1.5 * _FACE_SIZE)
         return [face for face in found if face is not None]
 
@@ -121,7 +123,7 @@ class _Finder:
         if face is not None:
             cells = _points(person.silhouette, person)
             cells = cells[np.linalg.norm(cells - face[:2], axis=1) <= 1.2 * face.radius]
-        area = max(1, np.count_nonzero(person.silhouette))
+        area = max(1, int(np.count_nonzero(person.silhouette)))
         shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / area
         has_body = len(cells) / area + shares[_HAND_PART] < 0.6 and (len(cells) or min(shares[_TORSO_AND_LEGS]) > 0.15)
         is_large = max(person.cells.shape) >= _BODY_SIZE * min(self.grid)
@@ -154,7 +156,7 @@ class _Finder:
     def _fits(self, points: Float32Array, person: Detection, room: int = 2) -> bool:
         """Whether those of the points (n, 2 or more) that are in the frame lie on a mask, or near it."""
         inside = points[((points[:, :2] >= 0) & (points[:, :2] < self.grid[::-1])).all(1), :2]
-        distance = ops.depth(np.pad(person.cells == 0, room + 2, constant_values=True))
+        distance = imaging.distance_transform(np.pad(person.cells == 0, room + 2, constant_values=True))
         places = (inside - person.box[:2] + room + 2).clip(0, np.array(distance.shape[::-1]) - 1).astype(int)
         return len(inside) > 0 and bool((distance[places[:, 1], places[:, 0]] <= room).mean() >= _FITTING)
 
@@ -167,11 +169,12 @@ class _Finder:
         matrix[:, 2] -= box[:2]
         own = (cells > 0) & (cells != FRINGE)
         finer = cv2.warpAffine(pose.silhouette, matrix, cells.shape[::-1], borderValue=0.5)
-        mixed = 0.75 * finer + 0.25 * ops.smooth(own.astype(np.float32), 1.5) > 0.5
+        mixed = 0.75 * finer + 0.25 * imaging.smooth(own.astype(np.float32), 1.5) > 0.5
         for other in others:
             mixed &= own | np.isin(other.within(box), (0, FRINGE))
-        _, rows, columns = ops.nearest(own)
-        found = cropped(np.where(mixed, cells[rows, columns], np.uint8(0)), box, person.score)
+        outside = (~own).view(np.uint8)
+        nearest = cv2.distanceTransformWithLabels(outside, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)[1]
+        found = cropped(np.where(mixed, np.append(np.uint8(0), cells[own])[nearest], np.uint8(0)), box, person.score)
         return (
             (person, 0.0)
             if found is None
@@ -219,7 +222,7 @@ def _points(mask: Mask, person: Detection) -> Float32Array:
 
 def _pieces(person: Detection, parts: Sequence[int]) -> Iterator[Float32Array]:
     """Yield the cells (n, 2), as x and y, of each connected piece of these parts, the largest first."""
-    _, numbers = ops.pieces(np.isin(person.cells, parts))
+    numbers = imaging.components(np.isin(person.cells, parts))
     for index in np.argsort(-np.bincount(numbers.ravel())[1:]):
         yield _points(numbers == index + 1, person)
 
@@ -266,7 +269,7 @@ def _head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     # Whoever faces the camera has their left ear on the right.
     right = (joints[7] - joints[8])[:2]
     depth = -np.sign(right[0] * down[1] - right[1] * down[0]) * np.sqrt(max(0.0, 1 - sideways @ sideways))
-    return Head(*(ears[:2] - 0.1 * radius * down), radius, *down, *sideways, depth)
+    return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, sideways, depth].tolist())
 
 
 def _head_of_face(face: Float32Array) -> Head:
@@ -280,4 +283,4 @@ def _head_of_face(face: Float32Array) -> Head:
     # The steps are coarse, so that the resting shape of eyes and lips is lost.
     eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 1)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
     centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
-    return Head(*centre, 0.56 * width, *unit(down[:2]), *ahead, float(eyes), float(mouth))
+    return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), ahead, eyes, mouth].tolist())

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-import cv2
 import numpy as np
 
-from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .. import imaging
+from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.dinov2 import PersonMaps
-from ..scene.motion import Map, sampled, source_points
-from ..scene.scene import FRINGE, HEAD, Box, Mask, slices
+from ..scene.motion import source_points
+from ..scene.scene import FRINGE, HEAD, Box, slices
 
 _HEAD = 0.4  # probability of all parts of a head together from which a cell is labelled as one of them
 _CLEAR = 0.9  # probability that a close look does not overrule
@@ -43,15 +42,17 @@ class Opinion(NamedTuple):
         """The opinion of one look, on a grid of this shape."""
         is_head = maps.parts[..., np.array(HEAD) - 1].sum(2, keepdims=True) > _HEAD
         parts = (1 + (maps.parts + is_head * np.isin(np.arange(1, FRINGE), HEAD)).argmax(2)).astype(np.uint8)
-        bounds = maps.person, ops.dilate(maps.person, 1), maps.person
-        fields: Any = (resized(each, shape) for each in (*bounds, parts, maps.up * maps.person[..., None], 0 * parts))
+        bounds = maps.person, imaging.dilate(maps.person, 1), maps.person
+        fields: Any = (
+            imaging.resize_map(each, shape) for each in (*bounds, parts, maps.up * maps.person[..., None], 0 * parts)
+        )
         return cls(*fields)
 
     @classmethod
     def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], unknown: Mask) -> Opinion:
         """The opinion on a frame, from those on two others with the flow to them. It is open where `unknown`."""
         one, two = (opinion._sampled(source_points(flow, unknown.shape)) for opinion, flow in sides)
-        is_known = ~ops.dilate_mask(unknown, 6)
+        is_known = ~imaging.dilate(unknown, 6)
         return cls(
             np.minimum(one.person, two.person),
             np.where(is_known, np.maximum(one.bound, two.bound), np.float32(1)),
@@ -62,7 +63,7 @@ class Opinion(NamedTuple):
         )
 
     def _sampled(self, points: Float32Array) -> Opinion:
-        fields: Any = (sampled(each, points, nearest=True) for each in self)
+        fields: Any = (imaging.sample(each, points, nearest=True) for each in self)
         return Opinion(*fields)
 
     @property
@@ -99,10 +100,3 @@ class Opinion(NamedTuple):
         masses = np.bincount(quarters, sine**2 + cosine**2, 4)
         masses[0] += _UPRIGHT * len(sine)
         return np.asarray(masses / masses.sum(), np.float32)
-
-
-def resized(values: Map, shape: tuple[int, ...]) -> Map:
-    """Resize a map to (rows, columns): linearly, or by nearest neighbour if it holds labels."""
-    method = cv2.INTER_NEAREST_EXACT if values.dtype == np.uint8 else cv2.INTER_LINEAR
-    result: Any = cv2.resize(np.ascontiguousarray(values), (shape[1], shape[0]), interpolation=method)
-    return result  # type: ignore[no-any-return]

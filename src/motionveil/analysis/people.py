@@ -8,8 +8,8 @@ from functools import cache, cached_property, reduce
 
 import numpy as np
 
-from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .. import imaging
+from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
 from ..networks.dinov2 import PATCH, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
@@ -19,7 +19,6 @@ from ..scene.scene import (
     HEAD,
     Box,
     Detection,
-    Mask,
     area,
     cropped,
     grid_of,
@@ -29,7 +28,7 @@ from ..scene.scene import (
     united,
     whole,
 )
-from .opinion import Opinion, resized
+from .opinion import Opinion
 
 PATCHES = 448  # of a look of DINOv2 at a whole frame
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
@@ -118,7 +117,7 @@ class PeopleFinder:
         shares, found, seen = opinion.turns(), list[Detection](), np.zeros(opinion.grid, bool)
         for turn in sorted({0, *np.flatnonzero(shares >= _TURNED).tolist()}, key=lambda turn: -shares[turn]):
             found = _merged(found, _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds))
-            seen |= resized(segment(turn).person, opinion.grid) >= self.thresholds[1]
+            seen |= imaging.resize_map(segment(turn).person, opinion.grid) >= self.thresholds[1]
         return _with_unclaimed(found, opinion, patches, self.thresholds), seen
 
     def _reconsidered(
@@ -222,14 +221,14 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
     if not len(found.boxes):
         return []
     shape, local, people = (window[3] - window[1], window[2] - window[0]), opinion.within(window), list[Detection]()
-    person, shares = resized(found.person, shape), [resized(each, shape) for each in found.shares]
+    person, shares = imaging.resize_map(found.person, shape), [imaging.resize_map(each, shape) for each in found.shares]
     strongest = reduce(np.maximum, shares).clip(_OWNED)
     cosines = found.parts * np.where(np.isin(np.arange(1, FRINGE), HEAD), np.float32(_HEAD_GAIN), np.float32(1))
-    parts = resized(np.where(cosines.max(2) >= _PART, 1 + cosines.argmax(2), 0).astype(np.uint8), shape)
+    parts = imaging.resize_map(np.where(cosines.max(2) >= _PART, 1 + cosines.argmax(2), 0).astype(np.uint8), shape)
     parts, patch = np.where(parts, parts, local.parts), (opinion.person.size / PATCHES) ** 0.5
     for score, whole_share in zip(found.boxes[:, 4].tolist(), shares, strict=True):
         is_possible = whole_share >= strongest / 2
-        near = ops.box_of(is_possible)
+        near = imaging.box_of(is_possible)
         share, seen, second = whole_share[near], person[near], local.person[near]
         own = share * seen
         trust = _TRUST * np.maximum(np.interp(max(own.shape) / patch, _SPAN, (0, 1)), local.is_sharp[near])
@@ -255,16 +254,16 @@ def _with_unclaimed(
     # DINOv2's outlines are coarse, so that it always sees a rim around what the segmenter has drawn.
     rim = _RIM * (opinion.alone.size / patches) ** 0.5
     seen = free & (opinion.alone >= thresholds[1])
-    thick = (ops.depth(seen) > rim) | (seen & (ops.depth(free) > 3 * rim))
-    _, pieces = ops.pieces(ops.dilate_mask(thick, 2 * rim) & free & (opinion.alone >= thresholds[0]))
+    thick = (imaging.distance_transform(seen) > rim) | (seen & (imaging.distance_transform(free) > 3 * rim))
+    pieces = imaging.components(imaging.dilate(thick, 2 * rim) & free & (opinion.alone >= thresholds[0]))
     for number in np.unique(pieces[thick & (opinion.alone >= _CLEAR)]):
         piece = pieces == number
-        core = piece & seen & ops.dilate_mask(thick, rim)
+        core = piece & seen & imaging.dilate(thick, rim)
         new = cropped(
             np.where(core, opinion.parts, piece * np.uint8(FRINGE)), window, float(opinion.alone[core].mean()) * 0.6
         )
         if new is not None:
-            grown_cells = ops.dilate_mask(np.pad(new.cells, 1) > 0, 1)
+            grown_cells = imaging.dilate(np.pad(new.cells, 1) > 0, 1)
             around = replace(new, left=new.left - 1, top=new.top - 1, cells=grown_cells.view(np.uint8))
             owner = max(people, key=lambda each: shared_cells(each, around), default=None)
             if owner is not None and shared_cells(owner, around) and not (_has_head(owner) and _has_head(new)):

@@ -12,7 +12,7 @@ from itertools import combinations, pairwise
 
 import numpy as np
 
-from .._core.types import Float32Array
+from .._core.types import Float32Array, Mask
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import (
     PERSON,
@@ -20,11 +20,11 @@ from ..scene.scene import (
     Detection,
     Doubt,
     Keyframe,
-    Mask,
     Sighting,
     Track,
     area,
     intersection,
+    joined_spans,
     shared_cells,
     slices,
     united,
@@ -64,6 +64,9 @@ class Summary:
     @property
     def colours(self) -> Float32Array | None:
         return None if self.histogram is None else np.sqrt(self.histogram / max(float(self.histogram.sum()), 1e-6))
+
+    def spans(self, tuning: Tuning) -> tuple[tuple[float, float], ...]:
+        return joined_spans(((first.time, last.time) for first, last in self.runs), tuning.gap_seconds)
 
     def is_convincing(self, tuning: Tuning) -> bool:
         return self.score >= tuning.convincing
@@ -165,8 +168,9 @@ def tracks_of(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Tra
         if is_apart and similarity(colours[one.number], colours[two.number]) >= tuning.similar_colours:
             lookalikes[one.number].append(two.number)
             lookalikes[two.number].append(one.number)
+    keys = {summary: key for key, summary in reversed([*summaries.items()])}
     return {
-        number: Track(number, each.start, each.end, each.best, rivals[number], tuple(lookalikes[number]))
+        number: Track(number, keys[each], each.spans(tuning), each.best, rivals[number], tuple(lookalikes[number]))
         for number, each in people.items()
     }
 
@@ -250,10 +254,10 @@ def _followed(
         return None
     cells = place.cells > 0
     is_single = len(later.times) == 1 and not later.is_fading
-    if is_single and _changed(last.place, later)[cells].mean() > tuning.abrupt_share:
+    if is_single and changed_in(last.place, later)[cells].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
-    now = _Missing(last.seen, time, place, last.unchanged & ~_changed(place, later))
+    now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later))
     is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
     has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
     is_there = summary.is_convincing(tuning) and not has_left and now.unchanged[cells].mean() >= tuning.unchanged_share
@@ -270,7 +274,7 @@ def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
     return bool(hidden >= (1 - tuning.sliver) * np.count_nonzero(place.cells))
 
 
-def _changed(place: Detection, keyframe: Keyframe) -> Mask:
+def changed_in(place: Detection, keyframe: Keyframe) -> Mask:
     """`Keyframe.changed` inside the box of a detection; true outside the frame."""
     changed = np.ones(place.cells.shape, bool)
     if (inside := intersection(place.box, whole(keyframe.grid))) is not None:

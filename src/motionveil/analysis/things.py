@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Protocol
 
 import cv2
 import numpy as np
 
-from .. import ops
-from .._core.types import Float32Array, UInt8Array
+from .. import imaging
+from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.features import FeatureExtractor
-from ..scene.scene import OBJECT, SIGNS, Box, Detection, cropped, grid_of
-from ..selective.templates import Template, saliency_maps
+from ..scene.scene import OBJECT, SIGNS, Detection, cropped, grid_of
+from ..selective.method import saliency_maps
+from ..selective.templates import Template
+from .sources import on_grid
 
 ThingFinder = Callable[[UInt8Array], list[Detection]]
 """Finds things in a frame (H, W, 3) uint8 RGB."""
@@ -21,13 +22,7 @@ ThingFinder = Callable[[UInt8Array], list[Detection]]
 SIGN_THRESHOLDS, TEMPLATE_THRESHOLDS = (0.45, 0.95), (0.35, 0.6)
 """The saliency from which a pixel matches, and which a match must reach somewhere (hysteresis: Canny, 1986)."""
 _BOARD = 0.55  # share of its rectangle that text must fill for the whole rectangle to be covered
-_LEAST, _BOX_MARGIN = 0.4, 0.05  # score of an object, and the margin on each side of its box, relative to it
-
-
-class BoxDetector(Protocol):
-    """Returns boxes (n, 5) with a score of at least `least`, see `HubDetector`."""
-
-    def __call__(self, frame: UInt8Array, /, least: float) -> Float32Array: ...
+_BOX_MARGIN = 0.05  # on each side of the box of an object, relative to it
 
 
 @dataclass(frozen=True)
@@ -44,38 +39,38 @@ class TemplateFinder:
         ):
             is_sign = template.name in SIGNS
             least, sure = SIGN_THRESHOLDS if is_sign else TEMPLATE_THRESHOLDS
-            _, pieces = ops.pieces(saliency >= least)
+            pieces = imaging.components(saliency >= least)
             mask = np.isin(pieces, np.unique(pieces[saliency >= sure]))
-            mask = ops.rectangles(mask, _BOARD) if is_sign else mask
+            mask = _boards(mask) if is_sign else mask
             cells = cv2.resize(mask.astype(np.float32), grid[::-1], interpolation=cv2.INTER_AREA) > 0
-            count, numbers = ops.pieces(cells)
-            each = (
-                cropped((numbers == n).view(np.uint8), (0, 0, 0, 0), 1.0, template.name) for n in range(1, count + 1)
-            )
-            found += filter(None, each)
+            numbers = imaging.components(cells)
+            masks = ((numbers == n).view(np.uint8) for n in range(1, numbers.max() + 1))
+            found += filter(None, (cropped(each, (0, 0, 0, 0), 1.0, template.name) for each in masks))
         return found
+
+
+def _boards(mask: Mask) -> Mask:
+    """Fill the holes of a mask (h, w), and replace its nearly rectangular components by rectangles, at any angle."""
+    found = mask.astype(np.uint8)
+    outlines, _ = cv2.findContours(found, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
+    cv2.drawContours(found, outlines, -1, 1, cv2.FILLED)
+    for outline in outlines:
+        rectangle = _, (width, height), _ = cv2.minAreaRect(outline)
+        # Contours run through pixel centres, so areas are corrected by half a pixel on each side.
+        if cv2.contourArea(outline) + len(outline) / 2 + 1 >= _BOARD * (width + 1) * (height + 1):
+            cv2.fillConvexPoly(found, np.rint(cv2.boxPoints(rectangle)).astype(np.int32), 1)
+    return found > 0
 
 
 @dataclass(frozen=True)
 class ObjectFinder:
     """Finds the boxes of objects of a class. detector: detects that class."""
 
-    detector: BoxDetector
+    detector: Callable[[UInt8Array], Float32Array]
     name: str
 
     def __call__(self, frame: UInt8Array) -> list[Detection]:
         return [
             Detection(left, top, np.ones((bottom - top, right - left), np.uint8), score, OBJECT + self.name)
-            for (left, top, right, bottom), score in boxes_on_grid(self.detector, frame, _BOX_MARGIN)
+            for (left, top, right, bottom), score in on_grid(self.detector(frame), frame, _BOX_MARGIN)
         ]
-
-
-def boxes_on_grid(detector: BoxDetector, frame: UInt8Array, margin: float = 0.0) -> list[tuple[Box, float]]:
-    """The boxes of a detector in a frame, in cells and with a margin relative to their sizes, and their scores."""
-    found, (rows, columns) = detector(frame, least=_LEAST), grid_of(*frame.shape[:2])
-    corners = found[:, :4] * np.array([columns / frame.shape[1], rows / frame.shape[0]] * 2)
-    room = margin * (corners[:, 2:] - corners[:, :2])
-    first = np.floor(corners[:, :2] - room).clip(0, [columns - 1, rows - 1])
-    last = np.ceil(corners[:, 2:] + room).clip(first + 1, [columns, rows])
-    boxes = np.hstack([first, last]).astype(int).tolist()
-    return [((x0, y0, x1, y1), score) for (x0, y0, x1, y1), score in zip(boxes, found[:, 4].tolist(), strict=True)]

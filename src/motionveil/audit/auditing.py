@@ -1,73 +1,62 @@
-"""Runs the complete audit: measurements, attacks, verdict, report."""
+"""Looks for people and text in the original, more eagerly than the analysis does, and checks that they were replaced."""
 
+from __future__ import annotations
+
+import base64
 import json
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
-from functools import partial
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Any
 
-from .._core.errors import MotionveilError, OptionError, WeightsError
-from .._core.printable import printable
-from ..flow import DISFlow, FarnebackFlow, FlowEstimator, RAFTFlow
-from ..obfuscation.settings_warnings import weaknesses
-from ..outputs.run_manifest import file_digest, library_versions, plain
-from ..pipeline.runner import Window
-from ..selective.templates import GROUPS, default_library
-from ..video import probe, source_name
-from .container import examine
-from .detectors import EVERYBODY, Detector, YuNet
-from .footage import PairReader
-from .measures import REPLACED, Measures, measure
-from .method import KnownMethod, clips_of
-from .motion import REFERENCE_FILLERS, motion_kept
-from .reconstruction import ATTACKS, AttackerTraining, Case, Recovery, blank_colour, reconstruct, training_excerpts
-from .report import Pictures, check_place, doubts_of, pictures_of, write_report
-from .verdict import MAX_GAP, judge
+import cv2
+import jinja2
+import numpy as np
 
-OnProgress = Callable[[str, float], None]
-"""Called with the name of the current step, and the fraction of it that is done."""
+from .. import drawing, imaging
+from .._core.atomic_files import Transaction, check_folder
+from .._core.errors import InputError, OptionError, OutputError
+from .._core.types import BODY_PARTS, Mask, Picture, UInt8Array
+from ..networks.weights import ASSETS
+from ..pipeline.manifest import SidePaths
+from ..pipeline.methods import Wanted, where_in
+from ..pipeline.networks import Networks
+from ..pipeline.runner import OnProgress, Run, Window
+from ..scene.motion import grown
+from ..scene.scene import HEAD, PERSON, Detection, grid_of, slices, whole
+from ..settings import Settings
+from ..video import can_reread, source_name
+from .container import revealing_metadata
+
+_SAME = 10  # levels up to which a pixel counts as unchanged, which allows for encoding
+_DETAIL = 12  # contrast from which a neighbourhood has detail; plain places look the same under any cover
+_VISIBLE, _LEAST = 0.35, 12  # share and number of the cells with detail that must be unchanged for a finding
+_SURE = 0.4  # score from which a detection is checked
+_PICTURES = 48  # findings that get a picture
 
 
 @dataclass(frozen=True)
-class Attackers:
-    """Models and data available to the attacks.
+class Finding:
+    """Something that is still visible: at a time of the output in seconds, in a box (left, top, width, height)."""
 
-    Attributes:
-        face_weights: YuNet weights; None to look for them in the weights folder.
-        detectors: Additional detectors.
-        flow_weights: RAFT weights, by name or file, for an additional measure of preserved motion.
-        train_on: Training videos for the learned attack.
-        training: Its training settings.
-    """
-
-    face_weights: str | Path | None = None
-    detectors: Sequence[Detector] = ()
-    flow_weights: str | Path | None = None
-    train_on: Sequence[str | Path] = ()
-    training: AttackerTraining = field(default_factory=AttackerTraining)
+    time: float
+    what: str
+    share: float
+    box: tuple[int, int, int, int]
+    picture: UInt8Array | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True)
 class Audit:
-    """The result of an audit.
+    """What is left in an output: in the frames that were checked, in its metadata, and in the files beside it."""
 
-    Attributes:
-        report: The content of report.json, see docs/audit.md.
-        pictures: Images for the report. They show the original.
-    """
-
-    report: Mapping[str, Any]
-    pictures: Pictures
-
-    def __repr__(self) -> str:
-        return f"Audit({self.level}: {self.report['verdict']['headline']})"
+    findings: Sequence[Finding]
+    metadata: Sequence[str]
+    beside: Sequence[str]
+    num_frames: int
 
     @property
-    def level(self) -> str:
-        """ "leak", "weak", "good", or "note" if too little could be measured."""
-        return str(self.report["verdict"]["level"])
+    def is_clean(self) -> bool:
+        return not (self.findings or self.metadata)
 
 
 def audit_video(
@@ -75,204 +64,118 @@ def audit_video(
     output: str | Path,
     directory: str | Path | None = None,
     *,
-    hide: Sequence[str] | None = None,
-    method: KnownMethod | None = None,
+    hide: str | Sequence[str] = "person",
+    every: float = 0.5,
+    settings: Settings | None = None,
     window: Window | None = None,
-    attackers: Attackers | None = None,
-    pictures: bool = True,
     overwrite: bool = False,
     on_progress: OnProgress | None = None,
 ) -> Audit:
-    """Attack an output, compare the results with the original, and report how much was recovered.
+    """Check whether anything that was to be hidden is unchanged in an output, whichever tool made it.
+
+    It does not try to reverse blur or pixelation, and finds nobody whom its networks miss in the original.
 
     Args:
-        original: The original video, image or folder of images.
-        output: The output made from it.
-        directory: Where to write report.html and report.json; None writes nothing.
-        hide: Names of what was to be hidden. Default: from the run manifest beside the output, else 'person'.
-        method: How the output was made. Default: from the run manifest. Without either, attacks that require it are
-            not run, and the report says so.
-        window: The part of the original that the output shows. Default: that of the method.
-        attackers: Models and data available to the attacks.
-        pictures: Include images in the report; they show the original.
+        original: A video, an image, or a folder or sequence of images.
+        output: What was made from it.
+        directory: Where to write report.html and report.json. The page shows crops of the output.
+        hide: What should be hidden.
+        every: Seconds between the frames that are checked.
+        settings: How to look. A `detector` is a judge that the analysis does not share.
+        window: The part of the original that the output was made from.
         overwrite: Replace an existing report.
-        on_progress: Called with a description of the current step, and the fraction of it that is done.
-
-    Returns:
-        The metrics and the verdict.
+        on_progress: Called as the work advances.
 
     Raises:
-        OptionError: If original and output do not match, or for invalid settings.
-        MotionveilError: If a file cannot be read or the report cannot be written.
+        MotionveilError: If a file cannot be read or written, or the two do not belong together.
 
     Example:
         ```
-        audit = audit_video("film.mp4", "film_veiled.mp4", "report")
-        level = audit.level
+        is_clean = audit_video("film.mp4", "veiled.mp4", hide="person,text").is_clean
         ```
     """
-    attackers, report_progress = attackers or Attackers(), on_progress or (lambda step, share: None)
+    if not (can_reread(original) and can_reread(output)):
+        raise OptionError("cameras, streams and pipes cannot be audited; give files")
     if directory is not None:
-        check_place(Path(directory), overwrite=overwrite, sources=(original, output))
-    method = method or KnownMethod.of(output)
-    window = window or (method.window if method else Window())
-    for other in attackers.train_on:
-        probe(other)
-        if Path(other).resolve() == Path(original).resolve():
-            raise OptionError(f"{other} is the original itself; give other videos as `train_on`")
-    if hide is not None:
-        requested = set(default_library().names(hide))
-    else:
-        requested = set(method.attributes if method else GROUPS["person"])
-    no_faces_reason = "no face was found in the original"
-    try:
-        face_detector = YuNet(attackers.face_weights)
-    except WeightsError:
-        if attackers.face_weights is not None:
-            raise
-        face_detector, no_faces_reason = None, "no face detector weights were given; see --face-weights"
-    estimators = _flow_estimators(attackers.flow_weights)
-    container = examine(output, original)
-
-    with PairReader(original, output, window) as footage:
-        info = footage.info
-        measures = measure(
-            footage,
-            detectors=[*filter(None, [face_detector]), *attackers.detectors],
-            requested=requested,
-            all_words="word" in requested and not (method and method.spares),
-            on_progress=partial(report_progress, "detecting people"),
-        )
-    recoveries = _reconstruct(measures, original, method, attackers, report_progress)
-    report_progress("measuring motion", 0.0)
-    motion = {name: motion_kept(measures.excerpts, each, **options) for name, (each, options) in estimators.items()}
-
-    redetection, versions = measures.redetection.figures(), library_versions()
-    how = f"{method.preset.name}, {method.preset.filler}" if method else None
-    detector = f"YuNet ({face_detector.path.name})" if face_detector else None
-    figures = {
-        "motionveil": versions["motionveil"],
-        "created": datetime.now(UTC).isoformat(timespec="seconds"),
-        "original": _file(original),
-        "output": {
-            **_file(output),
-            "frames": measures.num_frames,
-            "seconds": round(float(measures.num_frames / info.frame_rate), 3),
-            "width": info.width,
-            "height": info.height,
-        },
-        "constants": {"min_coverage": REPLACED, "max_gap": MAX_GAP},
-        "hidden_share": measures.altered,
-        "coverage": _coverage(measures, requested),
-        "coverage_stride": measures.strides[0],
-        "coverage_step_s": round(float(measures.strides[0] / info.frame_rate), 4),
-        "not_looked_for": sorted(requested - set(measures.coverage.names)),
-        "asked_for": sorted(requested),
-        "spares": method is not None and method.spares,
-        "doubts": [
-            {"time": round(float(doubt.time), 3), "box": doubt.box} for doubt in (method.doubts if method else ())
-        ],
-        "how": how,
-        "redetection": {
-            "face_detector": detector,
-            **redetection,
-            "not_run": {} if redetection["face_frames"] else {"faces": no_faces_reason},
-        },
-        "reading": measures.reading.figures(),
-        "reconstruction": {
-            name: {"summary": ATTACKS[name].summary, **recovery.figures()} for name, recovery in recoveries.items()
-        },
-        "motion_kept": {name: kept["output"] for name, kept in motion.items()},
-        "motion_kept_otherwise": {
-            name: {filler: kept.get(filler) for filler in REFERENCE_FILLERS} for name, kept in motion.items()
-        },
-        "other_fillers": REFERENCE_FILLERS,
-        "container": container,
-        "weaknesses": _weaknesses(method),
-        "measured": {
-            "how the output was made": how or "not known",
-            **_describe_measurement(measures, recoveries, detector),
-        },
-        "versions": versions,
-    }
-    # JSON does not support NaN.
-    report = json.loads(json.dumps(plain(figures)), parse_constant=lambda _: None)
-    report["verdict"] = judge(report)
-    shown: Pictures = {}
-    if pictures:
-        doubts = doubts_of(method.doubts if method else (), original, output, window)
-        shown = {**pictures_of(measures, recoveries), "doubts": doubts}
+        check_folder(Path(directory))
+        if (Path(directory) / "report.html").exists() and not overwrite:
+            raise OutputError(f"{directory} holds a report already: choose another folder or pass `overwrite=True`")
+    wanted = Wanted.of(where_in(None, hide=hide))
+    analyser = Networks().analyser(wanted.labels, wanted.things, settings or Settings(thresholds=(0.15, 0.4)))
+    findings, count = list[Finding](), 0
+    for index, time, before, after in _pairs(original, output, window or Window(), every, on_progress):
+        count += 1
+        for each in _visible(analyser.detect(np.asarray(before), index), wanted.parts, before, after, time):
+            findings.append(each if len(findings) < _PICTURES else Finding(each.time, each.what, each.share, each.box))
+    paths = SidePaths.of(output)
+    beside = [
+        f"{each.name} {'names' if each == paths.manifest else 'shows'} the original" for each in paths if each.is_file()
+    ]
+    audit = Audit(findings, revealing_metadata(output), beside, count)
     if directory is not None:
-        write_report(Path(directory), report, shown, overwrite=overwrite)
-    return Audit(report, shown)
+        _write_report(audit, source_name(output), Path(directory))
+    return audit
 
 
-def _flow_estimators(raft_weights: str | Path | None) -> dict[str, tuple[FlowEstimator, dict[str, Any]]]:
-    """The estimators for preserved motion, with options of `motion_kept`. Slow ones process fewer pairs of frames."""
-    estimators: dict[str, tuple[FlowEstimator, dict[str, Any]]] = {
-        "dis": (DISFlow(short_side=480, smoothing=0.7), {}),
-        "farneback": (FarnebackFlow(), {"most_pairs": 4}),
-    }
-    if raft_weights is not None:
-        options = {"most_pairs": 2, "fillers": ("blur_strong", "solid", "iid_noise")}
-        estimators["raft"] = RAFTFlow(str(raft_weights), scale=0.5), options
-    return estimators
-
-
-def _coverage(measures: Measures, requested: set[str]) -> dict[str, dict[str, Any]]:
-    """The coverage of all parts that were found, beginning with those that were to be hidden."""
-    asked = requested | ({EVERYBODY} if requested >= set(GROUPS["person"]) else set())
-    figures = measures.coverage.figures()
-    return {
-        name: {**figures[name], "asked": name in asked} for name in sorted(figures, key=lambda name: name not in asked)
-    }
-
-
-def _describe_measurement(
-    measures: Measures, recoveries: Mapping[str, Recovery], face_detector: str | None
-) -> dict[str, str]:
-    """Describe which frames were measured, and with which settings."""
-    nth = [{1: "single", 2: "second", 3: "third"}.get(stride, f"{stride}th") for stride in measures.strides]
-    times = ", ".join(f"{float(excerpt.pts[0]):.2f} s" for excerpt in measures.excerpts)
-    return {
-        "coverage": f"{measures.coverage.num_examined} frames, every {nth[0]} one",
-        "re-detection": f"{measures.redetection.num_examined} frames, every {nth[1]} one; "
-        f"faces: {face_detector or 'none'}",
-        "attacks": f"{sum(len(each.pts) for each in measures.excerpts)} frames, from {times}" if times else "none",
-        "best settings": "; ".join(
-            f"{name.replace('_', ' ')}: {each.setting}" for name, each in recoveries.items() if each.setting
-        ),
-    }
-
-
-def _file(path: str | Path) -> dict[str, Any]:
-    return {"name": printable(source_name(path)), "sha256": file_digest(Path(path))}
-
-
-def _weaknesses(method: KnownMethod | None) -> Sequence[str]:
-    if method is None:
-        return []
-    hide, seed = sorted(method.attributes), 0 if method.seeded else None
-    return weaknesses(method.preset, hide=hide, strength=method.where.strength, seed=seed)
-
-
-def _reconstruct(
-    measures: Measures, original: str | Path, method: KnownMethod | None, attackers: Attackers, on_progress: OnProgress
-) -> dict[str, Recovery]:
-    """Run the reconstruction attacks. Skipped attacks report a reason instead of metrics."""
-    case, others = Case(measures.excerpts, targets=6, attacker_training=attackers.training), attackers.train_on
-    if method is not None and measures.excerpts:
-        try:
-            remake, training = method.remake(original), []
-            if others:
-                other_method = method.for_other_videos()
-                training = training_excerpts(
-                    [clips_of(path, other_method.window) for path in others],
-                    other_method.remake(others[0]),
-                    on_progress=lambda done: on_progress("preparing other videos", done / len(others)),
+def _pairs(
+    original: str | Path, output: str | Path, window: Window, every: float, on_progress: OnProgress | None
+) -> Iterator[tuple[int, float, Picture, Picture]]:
+    """Yield the index, the time in the output, and both frames, every so many seconds."""
+    with Run(original, window, planar=True, on_progress=on_progress) as one, Run(output, Window(), planar=True) as two:
+        others, due = (pair for clip in two.reader for pair in zip(clip.pts, clip.frames, strict=True)), 0.0
+        for frame in (frame for clip in one.reader for frame in clip.frames):
+            if (other := next(others, None)) is None:
+                raise InputError(
+                    f"{output} has fewer frames than {original}; give the part that was used with `start` and `end`"
                 )
-            clips, blank = partial(clips_of, original, method.window), blank_colour(remake(0).filler)
-            case = replace(case, remake=remake, clips=clips, training=training, blank=blank)
-        except MotionveilError as error:
-            case = replace(case, unknown=str(error))
-    return reconstruct(case, on_progress=lambda name, share: on_progress(f"attack: {name.replace('_', ' ')}", share))
+            if other[0] >= due:
+                due = float(other[0]) + every
+                yield one.done, float(other[0]), frame, other[1]
+            one.advance(1)
+        if next(others, None) is not None:
+            raise InputError(f"{output} has more frames than {original}; give the original that it was made from")
+
+
+def _visible(
+    found: Sequence[Detection], parts: Sequence[str], before: Picture, after: Picture, time: float
+) -> Iterator[Finding]:
+    """Those detections in a frame whose details are unchanged. Heads are judged by themselves."""
+    grid = grid_of(*before.shape[:2])
+    old, new = (imaging.resize_image(each, grid) for each in (before, after))
+    has_detail = cv2.morphologyEx(old, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2) >= _DETAIL
+    is_same = cv2.blur(cv2.absdiff(old, new).max(2), (3, 3)) <= _SAME
+    values = {1 + BODY_PARTS.index(name) for name in parts}
+    for each in (each for each in found if each.score >= _SURE):
+        cells = each.within(whole(grid))
+        masks: dict[str, Mask] = {each.label: cells > 0}
+        if each.label == PERSON:
+            masks = {
+                "head": np.isin(cells, [*values & {*HEAD}]),
+                PERSON: np.isin(cells, [*values] if each.silhouette.any() else cells.max()),
+            }
+        for what, mask in masks.items():
+            unchanged = is_same[has_detail & (imaging.distance_transform(mask) > 1)]
+            if unchanged.sum() >= _LEAST and unchanged.mean() >= _VISIBLE:
+                left, top, right, bottom = np.rint(np.multiply(each.box, after.shape[0] / grid[0])).astype(int).tolist()
+                picture = drawing.thumbnail(new[slices(grown(each.box, 12, grid) or each.box)], 160)
+                yield Finding(
+                    round(time, 3),
+                    what,
+                    round(float(unchanged.mean()), 2),
+                    (left, top, right - left, bottom - top),
+                    picture,
+                )
+                break
+
+
+def _write_report(audit: Audit, name: str, directory: Path) -> None:
+    def embedded(picture: UInt8Array) -> str:
+        return f"data:image/jpeg;base64,{base64.b64encode(drawing.encode_image(picture, '.jpg')).decode()}"
+
+    template = jinja2.Environment(autoescape=True).from_string((ASSETS / "audit.html.j2").read_text("utf-8"))
+    record = asdict(audit, dict_factory=lambda items: {key: value for key, value in items if key != "picture"})
+    page = template.render(audit=audit, name=name, embedded=embedded)
+    with Transaction() as outputs:
+        outputs.write(directory / "report.html", page.encode("utf-8", "backslashreplace"), private=True)
+        outputs.write(directory / "report.json", json.dumps(record, indent=2).encode(), private=True)
+        outputs.commit()

@@ -1,7 +1,6 @@
-"""Groups whose subcommands are imported on use, and commands whose help shows options in panels."""
+"""Groups whose subcommands are imported on use."""
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from importlib.metadata import entry_points
 from pathlib import Path
 from pkgutil import resolve_name
@@ -61,38 +60,6 @@ class LazyGroup(click.Group):
         named = [CompletionItem(name, help=text) for name, text in self._summaries().items()]
         named = [item for item in named if item.value.startswith(incomplete)]
         return [*named, *click.Command.shell_complete(self, ctx, incomplete)]
-
-
-class PanelOption(click.Option):
-    """An option in a panel of the help text."""
-
-    def __init__(self, *args: Any, panel: str, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        self.panel = panel
-
-
-def panel(title: str) -> Callable[..., Callable[[Command], Command]]:
-    """Like `click.option`, for options that a `PanelCommand` shows in this panel instead of the first one."""
-    return partial(click.option, cls=PanelOption, panel=title)
-
-
-class PanelCommand(click.Command):
-    """A command whose help shows options in panels, see `panel`."""
-
-    def panels(self, ctx: click.Context) -> dict[str, list[click.Option]]:
-        """Title → options, in the order of the help text."""
-        found: dict[str, list[click.Option]] = {"Options": []}
-        for option in self.get_params(ctx):
-            if isinstance(option, click.Option):
-                usual = "General" if option.is_eager else "Options"  # --help is eager
-                found.setdefault(getattr(option, "panel", usual), []).append(option)
-        found["General"] = found.pop("General")  # the last one
-        return found
-
-    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        for title, options in self.panels(ctx).items():
-            with formatter.section(title):
-                formatter.write_dl([record for each in options if (record := each.get_help_record(ctx))], col_max=26)
 
 
 def option_set(*options: Callable[[Any], Any]) -> Callable[[Command], Command]:

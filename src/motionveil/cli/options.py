@@ -3,25 +3,23 @@
 import inspect
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from fractions import Fraction
 from math import isfinite, nan
+from pathlib import Path
 from typing import Any, TypeVar
 
 import click
 from click.types import FuncParamType
 
-from .._core.errors import OptionError
+from .._core.options import create
+from .._core.workers import Workers
 from ..fillers import FILLERS
-from ..flow import FLOW_ESTIMATORS
 from ..networks.engine import ENGINES, PRECISIONS
-from ..networks.features import FEATURE_EXTRACTORS
-from ..obfuscation.methods import DEFAULT_HIDE
-from ..obfuscation.presets import PRESETS, Preset, get_preset
-from ..obfuscation.tables import check_filler_options
+from ..networks.features import FEATURE_EXTRACTORS, FeatureExtractor
 from ..pipeline.runner import Window
-from ..video import meaning_of
-from .groups import option_set, panel
+from ..selective.templates import OBJECT_FEATURES
+from ..video import CODECS, meaning_of, source_name
+from .groups import option_set
 
 Made = TypeVar("Made")
 
@@ -116,8 +114,6 @@ def _value(text: str) -> bool | int | float | str:
 
 NAMES, PAIR = parsed("NAME,…", _names), parsed("A,B", _pair)
 SECONDS = Number(0, 1e8)
-OVERWRITE = click.option("--overwrite", is_flag=True, help="Overwrite existing output.")
-QUIET = panel("General")("-q", "--quiet", is_flag=True, help="Hide progress and summary.")
 
 
 def source_of(text: str) -> str | int:
@@ -125,118 +121,97 @@ def source_of(text: str) -> str | int:
     return int(text[7:]) if re.fullmatch(r"camera:[0-9]{1,6}", text) and meaning_of(text) == "camera" else text
 
 
-_input, _detection, _network, _flow = map(panel, ("Input", "Detection", "Feature network", "Optical flow"))
+def option(name: str, text: str, *others: str, **settings: Any) -> Callable[[Any], Any]:
+    """An option with its help text."""
+    return click.option(name, *others, help=text, **settings)
+
+
+PATH = click.Path(path_type=Path)
+SOURCE = click.argument("source", type=click.Path(), metavar="IN")
+OVERWRITE = option("--overwrite", "Overwrite existing output.", is_flag=True)
+SEED = option("--seed", "Make the output reproducible. For experiments.", type=Whole(0, 2**64 - 1))
+OBJECTS = option("--objects", "Also things that --detector knows, such as car,tv.", type=NAMES)
+PREVIEW = option("--preview", "Also write input, cover and output side by side.", is_flag=True)
+finding_options = option_set(
+    option(
+        "--smallest-person",
+        "Height of the smallest people to find. Default: 40.",
+        type=Number(4, 4320),
+        metavar="PIXELS",
+    ),
+    option("--detector", "A second detector, such as facebook/detr-resnet-50.", metavar="NAME"),
+)
+worker_options = option_set(
+    option("--jobs", "Work on this many files, or stretches of one, at once.", type=Whole(1, 100_000)),
+    option("--cluster", "Use Ray for that.", metavar="local|ADDRESS"),
+)
 window_options = option_set(
-    click.option("--start", type=SECONDS, metavar="SECONDS", help="Start at this time."),
-    click.option("--end", type=SECONDS, metavar="SECONDS", help="Stop at this time."),
-    _input("--size", type=parsed("size", _size), metavar="N|WxH",
-           help="Resize the input to this short side, or to WIDTHxHEIGHT."),
-    _input("--image-rate", type=Number(0.01, 1000), default=25.0, show_default=True, help="Frame rate of images."),
-    _input("--frame-rate", type=Number(0.01, 1000), help="Frame rate of a raw stream that does not state it."),
-    _input("--strict", is_flag=True, help="Reject damaged or truncated input instead of using what can be read."),
-)  # fmt: skip
-_SIZES = option_set(
-    click.option("--smallest-person", type=Number(4, 4320), metavar="PIXELS",
-                 help="Height of the smallest people to find; less is slower. Default: 40 in frames of 1080 rows."),
-    _detection("--short-side", type=Whole(16, 2160), help="Short side to which keyframes are resized for detection."),
-)  # fmt: skip
+    option("--start", "Start at this time.", type=SECONDS, metavar="SECONDS"),
+    option("--end", "Stop at this time.", type=SECONDS, metavar="SECONDS"),
+    option("--size", "Resize to this short side, or this size.", type=parsed("size", _size), metavar="N|WxH"),
+    option("--frame-rate", "Of images, and of raw streams that state none.", type=Number(0.01, 1000)),
+    option("--strict", "Reject damaged or truncated input.", is_flag=True),
+)
+encoding_options = option_set(
+    option("--codec", f"{', '.join(CODECS)}. Default: by extension.", type=click.Choice(list(CODECS)), metavar="NAME"),
+    option("--quality", "On the codec's own scale. For video, lower is better.", type=Whole(0, 100)),
+    option("--audio", "A voice can identify a person. Default: drop.", type=click.Choice(["drop", "keep"])),
+    option("--metadata", "drop (default), keep, or for photos keep,place,device.", metavar="WHICH"),
+    option("--colours", "keep: HDR and 10 bits.", type=click.Choice(["standard", "keep"])),
+)
 feature_options = option_set(
-    _SIZES,
-    _network("--features", type=click.Choice(list(FEATURE_EXTRACTORS)), metavar="NAME",
-             help=f"Feature extractor: {', '.join(FEATURE_EXTRACTORS)}. Default: the preset's."),
-    _network("--weights", metavar="FILE", help="Weights of the feature network, if not in the weights folder."),
-    _network("--layer", type=Whole(0, 1000), help="Layer to take features from, counted from 0. Default: the last."),
-    _network("--facet", type=click.Choice(["key", "query", "value", "token"]),
-             help="Its output. Default: key, or token for DINOv2."),
-    _network("--stride", type=Whole(1, 1000), help="Stride between patches, in pixels."),
-    _network("--bins", is_flag=True, default=None, help="Use log-binned descriptors, which include surroundings."),
-    _network("--placement", type=click.Choice(["frame", "patches"]), help="How patches map to the frame."),
-    _network("--engine", type=click.Choice(["auto", *ENGINES]), help="Inference engine. Default: auto."),
-    _network("--precision", type=click.Choice(PRECISIONS), help="Numerical precision."),
-)  # fmt: skip
-flow_options = option_set(
-    _flow("--flow", type=click.Choice(list(FLOW_ESTIMATORS)), help="Optical flow estimator. Default: the preset's."),
-    _flow("--flow-weights", metavar="NAME|FILE", help="Weights of RAFT. Default: raft_sintel."),
-    _flow("--flow-iterations", type=Whole(1, 1000), help="Iterations of RAFT. Default: 12."),
-    _flow("--flow-scale", type=Number(0.05, 8), help="Scale frames by this factor first. Default: 1."),
+    option(
+        "--features",
+        f"{', '.join(FEATURE_EXTRACTORS)}.",
+        type=click.Choice(list(FEATURE_EXTRACTORS)),
+        metavar="NAME",
+        default=OBJECT_FEATURES,
+        show_default=True,
+    ),
+    option("--weights", "Their weights, if not in the weights folder.", metavar="FILE"),
+    option("--short-side", "To which frames are resized for them.", type=Whole(16, 2160)),
+    option("--layer", "Counted from 0. Default: the last.", type=Whole(0, 1000)),
+    option("--facet", "Default: key, or token for DINOv2.", type=click.Choice(["key", "query", "value", "token"])),
+    option("--stride", "Between patches, in pixels.", type=Whole(1, 1000)),
+    option("--bins", "Log-binned descriptors, which include surroundings.", is_flag=True, default=None),
+    option("--placement", "How patches map to the frame.", type=click.Choice(["frame", "patches"])),
+    option("--engine", "Default: torch with a GPU, otherwise openvino.", type=click.Choice(list(ENGINES))),
+    option("--precision", "Default: auto.", type=click.Choice(PRECISIONS)),
 )
-FILLER = click.option(
-    "--filler", type=parsed("NAME[:OPTION=VALUE,…]", _filler), help="What to fill regions with, as in blur:sigma=20."
-)
-HIDE = click.option(
-    "--hide", type=NAMES, default=",".join(DEFAULT_HIDE), show_default=True,
-    help="What to hide: hair, forehead, eyes, cheek, lips, hand, arm, torso, leg, other_person; a group (face, head, "
-    "person, all, attributes); plate for number plates, or text for every word; one of your own templates; or nothing.",
-)  # fmt: skip
-PRESET = panel("Coverage")(
-    "--preset", type=click.Choice(list(PRESETS)), default="secure", show_default=True,
-    help="secure: cover every detected region completely. figure_ground: replace the whole frame, and keep outlines "
-    "and motion. paper: the published method (needs weights). paper_fast: close to it, and much faster. The last two "
-    "are for research and protect nobody.",
-)  # fmt: skip
-OBJECTS = panel("Regions")("--objects", type=NAMES, help="Also things that --detector knows, such as car,truck,tv.")
-tracking_options = option_set(
-    _detection("--thresholds", type=PAIR, metavar="LOW,HIGH",
-               help="Probability from which a pixel is covered, and from which it belongs to a figure."),
-    _detection("--hold", type=Number(0, 1e6), help="Seconds for which a place stays covered before and after a track."),
-    _detection("--detector", metavar="NAME|DIR",
-               help="Also find people with this detector, such as facebook/detr-resnet-50."),
-    _detection("--keyframe-every", type=Whole(0, 1_000_000), help="Run detection at least every N frames."),
-)  # fmt: skip
-analysis_options = option_set(_SIZES, tracking_options)
-MATCH_FIRST = _detection(
-    "--match-first", is_flag=True, default=None, help="Replace each template with its best match in the first frame."
-)
-SEED = panel("Research")("--seed", type=Whole(0, 2**64 - 1), help="Make the noise reproducible. Weakens protection.")
+FILLER = parsed("NAME[:OPTION=VALUE]", _filler)
+
+
+def given(options: Mapping[str, Any], *names: str) -> dict[str, Any]:
+    """The options of these names that the user has given."""
+    return {name: options[name] for name in names if options.get(name) not in (None, ())}
 
 
 def make(kind: Callable[..., Made], options: Mapping[str, Any], **others: Any) -> Made:
-    """Build a dataclass from the options that match its fields. Explicit overrides take precedence."""
-    same = {name: options[name] for name in inspect.signature(kind).parameters if name in options}
-    return kind(**{**same, **others})
+    """Build a dataclass from the given options that match its fields, and from others."""
+    return kind(**given(options, *inspect.signature(kind).parameters) | others)
 
 
 def window_of(options: Mapping[str, Any]) -> Window:
     """The part of the input to read, from `window_options`."""
-    rate, image_rate = options["frame_rate"], Fraction(options["image_rate"]).limit_denominator(100_000)
-    return make(Window, options, image_rate=image_rate, frame_rate=None if rate is None else _exact(rate))
+    if (rate := options["frame_rate"]) is None:
+        return make(Window, options)
+    is_ntsc = abs(rate - round(rate) / 1.001) < 0.005 < abs(rate - round(rate))  # 59.94 stands for 60000/1001
+    exact = Fraction(round(rate) * 1000, 1001) if is_ntsc else Fraction(rate).limit_denominator(100_000)
+    return make(Window, options, image_rate=exact, frame_rate=exact)
 
 
-def _exact(rate: float) -> Fraction:
-    """The exact frame rate for a rounded one: 59.94 is 60000/1001."""
-    whole = round(rate)
-    if whole and abs(rate - whole / 1.001) < 0.005 < abs(rate - whole):
-        return Fraction(whole * 1000, 1001)
-    return Fraction(rate).limit_denominator(100_000)
+def workers_of(options: Mapping[str, Any]) -> Workers | None:
+    """From `worker_options`; None to work in this process."""
+    return Workers(options["jobs"], options["cluster"]) if (options["jobs"] or 1) > 1 or options["cluster"] else None
 
 
-def preset_of(options: Mapping[str, Any], preset: Preset | None = None) -> Preset:
-    """Apply the given method options to `preset`, or to the one that --preset names.
+def extractor_of(options: Mapping[str, Any]) -> FeatureExtractor:
+    """From `feature_options`."""
+    names = ("weights", "short_side", "layer", "facet", "stride", "bins", "placement", "engine", "precision")
+    return create("features", FEATURE_EXTRACTORS, options["features"], given(options, *names))
 
-    Raises:
-        OptionError: If the filler has no such option, or it is given twice.
-    """
 
-    def given(*names: str) -> dict[str, Any]:
-        return {name: options[name] for name in names if options.get(name) is not None}
-
-    preset = preset or get_preset(options.get("preset", "secure"))
-    features = given(
-        "short_side", "smallest_person", "weights", "layer", "facet", "stride", "bins", "placement", "engine",
-        "precision",
-    )  # fmt: skip
-    preset = preset.with_features(options.get("features") or preset.features, **features)
-    flow = given("flow_weights", "flow_iterations", "flow_scale")
-    flow = {name.removeprefix("flow_"): value for name, value in flow.items()}
-    preset = preset.with_flow(options.get("flow") or preset.flow, **flow)
-    changes = given("thresholds", "margin", "hold", "keyframe_every", "recheck", "match_first")
-    coverage = replace(preset.coverage, **changes)
-    # Noise options imply the noise filler, unless another was chosen.
-    single = given("grain", "transport", "statistics", "palette", "shading", "face_motion", "same_colours")
-    filler: tuple[str, dict[str, Any]] = options.get("filler") or (preset.with_options(**single).filler, {})
-    name, settings = filler
-    if both := sorted(single.keys() & settings.keys()):
-        raise OptionError(f"{both[0]} is given both in --filler and as --{both[0]}; omit one of them")
-    check_filler_options(name, {**single, **settings})
-    preset = preset.with_filler(name, **single, **settings)
-    return replace(preset, coverage=coverage, detector=options.get("detector"))
+def beside(source: str, ending: str) -> Path:
+    """The default path of an output: the name of the source with this ending, in its folder."""
+    path = Path(source)
+    return (path.parent if path.exists() else Path()) / f"{Path(source_name(source_of(source))).stem}{ending}"

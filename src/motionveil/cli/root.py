@@ -18,41 +18,35 @@ from .terminal import say
 
 COMMANDS = {
     "obfuscate": ("motionveil.cli.obfuscate:command", "Hide who is in a video, and keep what they do."),
-    "analyse": ("motionveil.cli.analyse:command", "Find the people in a video once, to render it in many ways."),
-    "people": ("motionveil.cli.people:command", "List the people in a video, to hide or keep them by number."),
-    "studio": ("motionveil.cli.studio:command", "Choose, check, run and review on a page in the browser."),
-    "audit": ("motionveil.cli.audit:command", "Attack an output, and report how much could be recovered."),
-    "saliency": ("motionveil.cli.export:saliency_command", "Write saliency maps for each attribute."),
-    "export": ("motionveil.cli.export:export_command", "Write flow, saliency, noise and mask of every frame."),
+    "studio": ("motionveil.cli.commands:studio", "Do the same, and correct it, on a page in the browser."),
+    "analyse": ("motionveil.cli.commands:analyse", "Find the people in a video once, to render it in many ways."),
+    "people": ("motionveil.cli.commands:people", "List the people in a video, to hide or keep them by number."),
+    "export": ("motionveil.cli.commands:export", "Write tracks and keypoints as CSV, MOT, COCO or SLEAP."),
+    "audit": ("motionveil.cli.commands:audit", "Check whether anybody, any text or any metadata is left."),
+    "selective": ("motionveil.cli.selective:command", "Run the method of Ilic et al. (CVPR 2024), for research."),
     "template": ("motionveil.cli.template:command", "Create and manage templates of what to hide."),
     "weights": ("motionveil.cli.weights:command", "Download and verify weights of optional networks."),
-    "doctor": ("motionveil.cli.doctor:command", "Check the installation."),
+    "doctor": ("motionveil.cli.commands:doctor", "Check the installation."),
 }
-FORMER_NAMES = {"fill": "filler", "detail": "short-side", "opacity": "thresholds", "judge": "flow-weights"}
-"""Former name of an option → current name. Former names still work in 0.1, but are not in the help text."""
+_GLOBAL = ("-v", "--verbose", "-q", "--quiet")  # accepted before and after the subcommand
 
 
 @click.group(
     cls=LazyGroup,
     subcommands=COMMANDS,
     plugins="motionveil.commands",
-    context_settings={
-        "help_option_names": ["-h", "--help"],
-        "max_content_width": 100,
-        "token_normalize_func": lambda name: FORMER_NAMES.get(name, name),
-    },
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120},
 )
 @click.version_option(version("motionveil"), prog_name="motionveil")
 @click.option("-v", "--verbose", is_flag=True, help="Show tracebacks of errors.")
-def root(verbose: bool) -> None:
+@click.option("-q", "--quiet", is_flag=True, help="Hide progress and summaries.")
+def root(verbose: bool, quiet: bool) -> None:
     """Hide who is in a video, and keep what they do."""
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command line. Returns the exit code."""
-    # -v is accepted before and after the subcommand.
     verbose = not {"-v", "--verbose"}.isdisjoint(arguments)
-    arguments = [argument for argument in arguments if argument not in ("-v", "--verbose")]
     warn_once = cache(partial(say, error=True))  # both passes over a video find the same damage
     warnings.showwarning = lambda message, *_, **__: warn_once(f"motionveil: warning: {message}")
     warnings.simplefilter("always", UserWarning)
@@ -62,7 +56,9 @@ def run(arguments: Sequence[str]) -> int:
     log.handlers[:] = [_TerminalHandler()]
     log.propagate = False
     try:
-        code = root.main(args=arguments, prog_name="motionveil", standalone_mode=False)
+        code = root.main(
+            args=[each for each in arguments if each not in _GLOBAL], prog_name="motionveil", standalone_mode=False
+        )
     except SystemExit as done:
         code = done.code
     except click.exceptions.NoArgsIsHelpError as error:

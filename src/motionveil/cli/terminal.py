@@ -1,5 +1,6 @@
 """All terminal output. Parameter names in library messages are rewritten as command-line options."""
 
+import logging
 import re
 from collections.abc import Callable, Collection, Sequence
 from typing import TypeVar
@@ -11,19 +12,8 @@ from .._core.printable import printable
 
 Item = TypeVar("Item")
 _MAX_LINE_LENGTH = 2000  # characters
-_SAME = (
-    "audio", "colours", "detector", "end", "engine", "features", "filler", "flow", "frame_rate", "hide", "inverse",
-    "match_first", "metadata", "method", "name", "objects", "overwrite", "precision", "preset", "preview", "resume",
-    "seed", "size", "start", "statistics", "strict", "train_on", "whole_frame",
-)  # fmt: skip
-"""Parameters whose options have the same name."""
-OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _SAME} | {
-    "areas": "--area",
-    "detectors": "--detector",
-    "masks": "--mask",
-    "scale": "--flow-scale",
-}
-"""Parameter → option."""
+_OPTIONS = {"areas": "--area", "masks": "--mask", "scale": "--flow-scale", "whole_frame": "--hide everything"}
+"""The parameters whose options have other names."""
 
 
 def say(text: object, *, error: bool = False) -> None:
@@ -34,14 +24,24 @@ def say(text: object, *, error: bool = False) -> None:
     click.echo(line, err=error)
 
 
+def is_quiet() -> bool:
+    """Whether the user has asked for no progress and summaries."""
+    return not logging.getLogger("motionveil").isEnabledFor(logging.INFO)
+
+
+def tell(text: object) -> None:
+    """Print a line of a summary, unless the user has asked for none."""
+    if not is_quiet():
+        say(text)
+
+
 def with_options(message: str) -> str:
     """Replace parameters in a message by options: `overwrite=True` becomes --overwrite, `flow="dis"` --flow dis."""
 
     def option(match: re.Match[str]) -> str:
         name, value = match.groups()
-        if name not in OPTIONS:
-            return match[0]
-        return OPTIONS[name] if value in (None, "True") else " ".join([OPTIONS[name], value.strip('"')])
+        flag = _OPTIONS.get(name, f"--{name.replace('_', '-')}")
+        return flag if value in (None, "True") else " ".join([flag, value.strip('"')])
 
     return re.sub(r"`(\w+)(?:=([^`]*))?`", option, message)
 

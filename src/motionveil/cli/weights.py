@@ -17,8 +17,8 @@ from ..networks.weights import (
     weights_folders,
 )
 from .bars import make_bar
-from .options import OVERWRITE, QUIET
-from .terminal import for_each, say
+from .options import OVERWRITE
+from .terminal import for_each, say, tell
 
 
 @click.group(name="weights")
@@ -42,12 +42,11 @@ def list_() -> None:
 @command.command()
 @click.argument("names", nargs=-1, required=True, metavar="NAME…")
 @OVERWRITE
-@QUIET
-def fetch(names: tuple[str, ...], overwrite: bool, quiet: bool) -> int:
+def fetch(names: tuple[str, ...], overwrite: bool) -> int:
     """Download weights from where their authors publish them."""
 
     def work(weights: Weights) -> None:
-        bar = make_bar(weights.name, quiet=quiet, unit="B", unit_scale=True)
+        bar = make_bar(weights.name, unit="B", unit_scale=True)
 
         def show(done: int, total: int | None) -> None:
             bar.total = total
@@ -55,8 +54,7 @@ def fetch(names: tuple[str, ...], overwrite: bool, quiet: bool) -> int:
 
         with bar:
             path = fetch_weights(weights, overwrite=overwrite, on_progress=show)
-        if not quiet:
-            say(f"{path}  ({weights.licence}; trained on {weights.data})")
+        tell(f"{path}  ({weights.licence}; trained on {weights.data})")
 
     return for_each([get_weights(name) for name in names], work)
 

@@ -2,12 +2,11 @@
 
 from collections.abc import Callable
 
-from .motion import DISFlow, FarnebackFlow, FlowEstimator, camera_motion, shows_another_scene, with_motion
+from .motion import DISFlow, FlowEstimator, camera_motion, with_motion
 from .raft import RAFTFlow
 
 FLOW_ESTIMATORS: dict[str, Callable[..., FlowEstimator]] = {
     "dis": DISFlow,
-    "farneback": FarnebackFlow,
     "raft": RAFTFlow,
 }
 """Estimators by name. To add one, write a module and add a line here."""

@@ -1,18 +1,18 @@
 """Motion of a stream: optical flow between frames, scene cuts, and the motion of the camera.
 
-Includes the estimators that need no weights, both from OpenCV: DIS (dense inverse search) and Farneback.
+Includes the estimator that needs no weights: OpenCV's dense inverse search.
 """
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, Protocol, Self, cast
+from typing import Any, NamedTuple, Protocol, cast
 
 import cv2
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.errors import OptionError
-from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
+from .._core.types import Clip, Float32Array, Picture, UInt8Array
 
 _SIGNATURE_SIZE = (36, 48)
 _BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
@@ -28,7 +28,7 @@ class FlowEstimator(Protocol):
     (`between`). Subclasses inherit `__call__`, which does both.
     """
 
-    def prepare(self, frame: DeviceImage) -> Any:
+    def prepare(self, frame: Picture) -> Any:
         """Preprocess a frame (H, W, 3) uint8 RGB. The result is opaque and must not be modified."""
         ...
 
@@ -37,11 +37,11 @@ class FlowEstimator(Protocol):
 
         Returns:
             (h, w, 2) float32 in pixels of its own grid, which may be coarser or finer than the frames (see
-            `ops.resize_flow`).
+            `imaging.resize_flow`).
         """
         ...
 
-    def __call__(self, source: DeviceImage, target: DeviceImage) -> Float32Array:
+    def __call__(self, source: Picture, target: Picture) -> Float32Array:
         """Estimate flow from `source` to `target`, both (H, W, 3) uint8 RGB. Returns the same as `between`.
 
         Raises:
@@ -52,9 +52,9 @@ class FlowEstimator(Protocol):
         return self.between(self.prepare(source), self.prepare(target))
 
 
-def _signature(frame: DeviceImage) -> Float32Array:
+def _signature(frame: Picture) -> Float32Array:
     """A small, smoothed luma image to compare whole frames, (36, 48) float32."""
-    return ops.smooth(np.asarray(ops.resize_grey(frame, _SIGNATURE_SIZE), np.float32), 1.0)
+    return imaging.smooth(np.asarray(imaging.resize_grey(frame, _SIGNATURE_SIZE), np.float32), 1.0)
 
 
 def _is_cut(before: Float32Array, now: Float32Array) -> bool:
@@ -64,11 +64,6 @@ def _is_cut(before: Float32Array, now: Float32Array) -> bool:
     a, b = before - before.mean(), now - now.mean()
     scale = float(np.sqrt((a * a).sum() * (b * b).sum()))
     return scale == 0 or float((a * b).sum()) / scale < 0.6
-
-
-def shows_another_scene(before: DeviceImage, now: DeviceImage) -> bool:
-    """Whether there is a cut between two consecutive frames, (H, W, 3) uint8 each."""
-    return _is_cut(*(ops.to_host(_signature(frame)) for frame in (before, now)))
 
 
 def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Clip]:
@@ -92,8 +87,8 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
             yield clip
             continue
         flows: list[Float32Array | None] = []
-        signatures = ops.to_host(ops.stack([_signature(frame) for frame in clip.frames]))
-        for frame, now in zip(clip.frames, signatures, strict=True):
+        for frame in clip.frames:
+            now = _signature(frame)
             if before is not None and now.std() < _BLANK:
                 # Blank frames and flashes do not start a scene; their flow is zero.
                 flows.append(np.zeros((1, 1, 2), np.float32))
@@ -116,20 +111,20 @@ def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | No
         background is visible.
     """
     height, width = size = (flow.shape[0], flow.shape[1])
-    ground = ops.to_host(ops.dilate(ops.resize_map(hidden, size), _MARGIN * min(size))) <= 0
+    ground = imaging.dilate(imaging.resize_map(hidden, size), _MARGIN * min(size)) <= 0
     step = max(1, round((height * width / _SAMPLES) ** 0.5))
     sampled = np.s_[step // 2 :: step, step // 2 :: step]
     chosen = ground[sampled]
     if chosen.sum() < _MIN_SAMPLES:
         return None
     # With points as complex numbers, the motion is shift + factor * point: the factor rotates and zooms.
-    grid = ops.pixel_grid(height, width).view(np.complex64)[..., 0]
-    vectors = np.ascontiguousarray(ops.to_host(flow)[sampled][chosen], np.float32)
+    grid = imaging.pixel_grid(height, width).view(np.complex64)[..., 0]
+    vectors = np.ascontiguousarray(flow[sampled][chosen], np.float32)
     points, observed = grid[sampled][chosen], vectors.view(np.complex64)[:, 0]
-    shift, factor = complex(*ops.medians(vectors.T)[:, 0]), 0j
+    shift, factor = complex(*imaging.medians(vectors.T)[:, 0]), 0j
     for _ in range(4):
         error = np.abs(shift + factor * points - observed) ** 2
-        weight = 1 / (1 + error / max(0.0025, 2.25 * float(ops.medians(error[None])[0, 0])))
+        weight = 1 / (1 + error / max(0.0025, 2.25 * float(imaging.medians(error[None])[0, 0])))
         weight /= weight.sum()
         centred = points - (weight * points).sum()
         factor = complex((weight * centred.conj() * observed).sum() / (weight * np.abs(centred) ** 2).sum())
@@ -140,12 +135,8 @@ def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | No
     return fitted
 
 
-_PRESETS = {
-    "ultrafast": cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST,
-    "fast": cv2.DISOPTICAL_FLOW_PRESET_FAST,
-    "medium": cv2.DISOPTICAL_FLOW_PRESET_MEDIUM,
-}
-_MASK_SIDE = 180  # short side in pixels at which flow is accurate enough for masks
+_SMOOTHING = 0.7  # standard deviation of the blur before the search; without it, fine texture distorts the flow
+_REACH = 0.1  # of the short side: where texture does not determine the motion, it is taken from within this
 _MIN_SIDE = 16  # minimum side in pixels; DIS needs about 12
 _TEXTURE = 0.5  # squared gradient, in grey levels per pixel, that gives a confidence of 0.5
 _SMOOTHNESS = 0.2  # neighbourhood weight, relative to a fully confident estimate
@@ -159,11 +150,11 @@ class PreparedFrame(NamedTuple):
     size: tuple[int, int]  # (height, width) of the frame within the image; the rest is padding
 
 
-def _small_grey(frame: DeviceImage, short_side: int) -> UInt8Array:
+def _small_grey(frame: Picture, short_side: int) -> UInt8Array:
     """The luma (h, w) of a frame, downsampled to about this short side by an integer factor."""
     height, width = frame.shape[:2]
     factor = max(1, round(min(height, width) / short_side))
-    return ops.to_host(ops.resize_grey(frame, (max(1, height // factor), max(1, width // factor))))
+    return imaging.resize_grey(frame, (max(1, height // factor), max(1, width // factor)))
 
 
 @dataclass(kw_only=True, eq=False)
@@ -171,40 +162,21 @@ class DISFlow(FlowEstimator):
     """Dense flow on a coarse grid, fast enough for every frame of a video on a laptop.
 
     Args:
-        preset: 'ultrafast', 'fast' or 'medium'.
         short_side: Frames are downsampled to about this short side by an integer factor; smaller ones keep their size.
-        smoothing: Standard deviation in pixels of the blur before the search; without it, fine texture distorts the
-            flow.
-        reach: Where texture does not determine the motion, it is taken from reliable estimates within about this
-            fraction of the short side; 0 leaves the flow unchanged.
         refinements: Iterations of variational refinement per scale; each costs time and adds a little accuracy.
-        sparse: Search fewer patches with fewer iterations, which is faster and blurs the edges of moving objects.
     """
 
-    preset: str = "fast"
     short_side: int = 240
-    smoothing: float = 0.7
-    reach: float = 0.1
     refinements: int = 3
-    sparse: bool = False
 
     def __post_init__(self) -> None:
-        if not self.refinements >= 0:
-            raise OptionError(f"the number of refinements must be 0 or more, not {self.refinements}")
-        if self.preset not in _PRESETS:
-            raise OptionError(f"no DIS preset {self.preset!r}; choose from {', '.join(_PRESETS)}")
         self._idle: list[cv2.DISOpticalFlow] = []
 
-    def for_masks(self, *, sparse: bool = False) -> Self:
-        """A copy that is coarser and faster: accurate enough to warp masks and to estimate camera motion."""
-        return replace(self, short_side=min(self.short_side, _MASK_SIDE), refinements=1, sparse=sparse or self.sparse)
-
-    def prepare(self, frame: DeviceImage) -> PreparedFrame:
+    def prepare(self, frame: Picture) -> PreparedFrame:
         """Downsample and smooth the frame in greyscale, and measure its texture."""
         small = _small_grey(frame, self.short_side)
         height, width = small.shape
-        if self.smoothing:
-            small = cast(UInt8Array, cv2.GaussianBlur(small, (0, 0), self.smoothing))
+        small = cv2.GaussianBlur(small, (0, 0), _SMOOTHING)
         if min(height, width) < _MIN_SIDE:  # the result is cropped
             small = np.pad(small, [(0, max(0, _MIN_SIDE - length)) for length in small.shape], mode="edge")
         return PreparedFrame(small, _certainty(small), (height, width))
@@ -215,17 +187,13 @@ class DISFlow(FlowEstimator):
         try:
             search: Any = self._idle.pop()
         except IndexError:
-            search = cv2.DISOpticalFlow.create(_PRESETS[self.preset])
+            search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
             search.setFinestScale(1)
             search.setVariationalRefinementIterations(self.refinements)
-            if self.sparse:
-                search.setPatchStride(6)
-                search.setGradientDescentIterations(8)
         found = search.calc(source.picture, target.picture, None)
         self._idle.append(search)
-        flow = ops.resize_flow(found, (source.certainty.shape[0], source.certainty.shape[1]))
-        if self.reach:
-            flow = _filled_in(flow, source.certainty, self.reach * min(flow.shape[:2]))
+        flow = imaging.resize_flow(found, (source.certainty.shape[0], source.certainty.shape[1]))
+        flow = _filled_in(flow, source.certainty, _REACH * min(flow.shape[:2]))
         height, width = (-(-length // 2) for length in source.size)
         return np.ascontiguousarray(flow[:height, :width], np.float32)
 
@@ -239,7 +207,7 @@ def _certainty(picture: UInt8Array) -> Float32Array:
     x, y = (cv2.Sobel(picture, cv2.CV_32F, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
     half = (-(-width // 2), -(-height // 2))
     products = (cv2.resize(each, half, interpolation=cv2.INTER_AREA) for each in (x * x, x * y, y * y))
-    xx, xy, yy = (ops.smooth(cast(Float32Array, each), 1.0) for each in products)
+    xx, xy, yy = (imaging.smooth(cast(Float32Array, each), 1.0) for each in products)
     lesser = np.maximum((xx + yy) / 2 - np.sqrt(((xx - yy) / 2) ** 2 + xy**2), 0)
     return cast(Float32Array, lesser / (lesser + np.float32(_TEXTURE)))
 
@@ -254,36 +222,9 @@ def _filled_in(flow: Float32Array, certainty: Float32Array, sigma: float) -> Flo
 
     def around(values: Any) -> Float32Array:
         small = cv2.resize(values, (-(-width // step), -(-height // step)), interpolation=cv2.INTER_AREA)
-        return ops.resize_map(ops.smooth(cast(Float32Array, small), sigma / step), (height, width))
+        return imaging.resize_map(imaging.smooth(cast(Float32Array, small), sigma / step), (height, width))
 
     weight = certainty + np.float32(1e-4)
     share, total = np.float32(_SMOOTHNESS) / around(weight), weight + np.float32(_SMOOTHNESS)
     weighted = (flow[..., axis] * weight for axis in (0, 1))
-    return cast(Float32Array, cv2.merge([(each + share * around(each)) / total for each in weighted]))
-
-
-@dataclass(kw_only=True, eq=False)
-class FarnebackFlow(FlowEstimator):
-    """Farnebäck's optical flow: polynomial expansion. Less accurate than DIS and RAFT, and independent of both.
-
-    Args:
-        short_side: Frames are downsampled to about this short side by an integer factor; smaller ones keep their size.
-        window: Side in pixels of the averaging window.
-        levels: Number of pyramid levels.
-        iterations: Iterations per level.
-    """
-
-    short_side: int = 240
-    window: int = 21
-    levels: int = 4
-    iterations: int = 2
-
-    def prepare(self, frame: DeviceImage) -> UInt8Array:
-        """The luma (h, w) of the downsampled frame."""
-        return _small_grey(frame, self.short_side)
-
-    def between(self, source: UInt8Array, target: UInt8Array) -> Float32Array:
-        """Flow (h, w, 2) in pixels of the downsampled frames."""
-        estimate: Any = cv2.calcOpticalFlowFarneback
-        flow = estimate(source, target, None, 0.5, self.levels, self.window, self.iterations, 7, 1.5, 0)
-        return np.ascontiguousarray(flow, np.float32)
+    return cv2.merge([(each + share * around(each)) / total for each in weighted])

@@ -7,9 +7,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.errors import OptionError
-from .._core.types import DeviceImage, Float32Array
+from .._core.types import Float32Array, Picture
 from ..networks.engine import ModuleSource, load_network, read_checkpoint, require_torch
 from ..networks.weights import WEIGHTS, find_weights, weights_sha256
 from .motion import FlowEstimator
@@ -82,7 +82,7 @@ class RAFTFlow(FlowEstimator):
             f"scale={self.scale:g}, engine={self.engine!r})"
         )
 
-    def prepare(self, frame: DeviceImage) -> EncodedFrame:
+    def prepare(self, frame: Picture) -> EncodedFrame:
         """Encode a frame."""
         height, width = (max(1, round(length * self.scale)) for length in frame.shape[:2])
         needed = 4 * (height / 8 * width / 8) ** 2 * 4 / 3  # for the correlation volume
@@ -91,7 +91,7 @@ class RAFTFlow(FlowEstimator):
                 f"RAFT would need {needed / 1e9:.0f} GB for frames of {width}x{height}; "
                 'choose a `scale` of at most 0.5, a smaller `size`, or `flow="dis"`'
             )
-        features = self._encode(ops.resize_image(frame, (height, width))[None])
+        features = self._encode(imaging.resize_image(frame, (height, width))[None])
         return EncodedFrame(features, (height, width))
 
     def between(self, source: EncodedFrame, target: EncodedFrame) -> Float32Array:

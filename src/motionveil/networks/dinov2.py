@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.errors import OptionError
 from .._core.types import Float32Array, UInt8Array
 from .engine import FileSource, InferenceNetwork, load_network
@@ -42,11 +42,11 @@ class PersonClassifier:
         """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
         scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5
         rows, columns = (int(np.clip(round(side * scale), 2, patches // 2)) for side in image.shape[:2])
-        tokens = self._trunk(ops.resize_image(image, (rows * PATCH, columns * PATCH))[None])
-        logits, up = (ops.to_host(each)[0] for each in self._head(*tokens))
+        tokens = self._trunk(imaging.resize_image(image, (rows * PATCH, columns * PATCH))[None])
+        logits, up = (each[0] for each in self._head(*tokens))
         odds = np.exp(logits.clip(-30, 30))
         parts = odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True)
-        return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, ops.resize_map(up, (len(odds), odds.shape[1])))
+        return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
 
 
 class _Descriptors:

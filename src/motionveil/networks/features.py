@@ -2,28 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from copy import copy
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Literal, Protocol, runtime_checkable
+from typing import Any, Literal, Protocol
 
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.errors import OptionError, WeightsError
-from .._core.types import DeviceFrames, DeviceImage, Float32Array, Point
+from .._core.types import Float32Array, Frames, Picture, Point, UInt8Array
 from . import dinov2
 from .engine import FileSource, InferenceNetwork, ModuleSource, load_network, read_checkpoint, require_torch
 from .weights import ASSETS, WEIGHTS, find_weights, weights_sha256
 
 ENCODER_PATH, SIGNS_PATH = ASSETS / "parts_encoder.onnx", ASSETS / "signs_encoder.onnx"
 MULTIPLE = 32  # the parts encoder halves its input five times
-_STRIDE = 4  # pixels of its input per descriptor
-PERSON = 40  # minimum height of a detectable person, in pixels of the network's input
-_DETAIL, _MAX_DETAIL = 1080, 4320  # default and maximum short side of the high-resolution pass
 _COARSE, _FINE = 0.2, 0.15  # confidence thresholds for detections of a coarse level, and for confirming them
 _CONFIRMED = 0.25  # minimum fraction of the cells of a coarse detection that the finer level must confirm
 _SIGNS_MULTIPLE, _SIGNS_LARGEST = 16, 1080  # signs encoder input: size multiple, maximum short side
@@ -55,7 +51,7 @@ class DescriptorGrid:
         return min(max(row, 0), rows - 1), min(max(column, 0), columns - 1)
 
 
-def _covering(frames: DeviceFrames, descriptors: Float32Array) -> DescriptorGrid:
+def _covering(frames: Frames, descriptors: Float32Array) -> DescriptorGrid:
     """Return a grid of these descriptors whose cells cover the whole frame."""
     stride = Point(frames.shape[2] / descriptors.shape[2], frames.shape[1] / descriptors.shape[1])
     return DescriptorGrid(descriptors, stride, Point((stride.x - 1) / 2, (stride.y - 1) / 2))
@@ -72,16 +68,8 @@ class FeatureExtractor(Protocol):
     def channels(self) -> int:
         """Length D of a descriptor."""
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         """Compute descriptors of (T, H, W, 3) uint8 RGB frames."""
-
-
-@runtime_checkable
-class Detailed(Protocol):
-    """An extractor that can also process frames at a higher resolution."""
-
-    def in_detail(self, height: int, width: int) -> FeatureExtractor | None:
-        """A compatible full-resolution extractor for this frame size; None if the resolution is no higher."""
 
 
 def fitting_size(height: float, width: float, multiple: int) -> tuple[int, int]:
@@ -89,10 +77,21 @@ def fitting_size(height: float, width: float, multiple: int) -> tuple[int, int]:
     return max(multiple, round(height / multiple) * multiple), max(multiple, round(width / multiple) * multiple)
 
 
-def _resized(
-    frames: DeviceFrames, size: tuple[int, ...], resize: Callable[..., DeviceImage] = ops.resize_image
-) -> DeviceFrames:
-    return ops.stack([resize(frame, (size[0], size[1])) for frame in frames])
+def _resized(frames: Frames, size: tuple[int, ...], resize: Callable[..., Picture] = imaging.resize_image) -> Frames:
+    return imaging.stack([resize(frame, (size[0], size[1])) for frame in frames])
+
+
+def _lanczos(frame: Picture, size: tuple[int, int]) -> UInt8Array:
+    """Resize a frame by Lanczos resampling as the published code does with Pillow: rows first, rounded in between."""
+    values = np.asarray(frame).astype(np.float32)
+    for axis, pattern in ((1, "xw,hwc->hxc"), (0, "yh,hxc->yxc")):
+        length, target = values.shape[axis], size[axis]
+        centres = (np.arange(target) + 0.5) * length / target
+        distance = (np.arange(length)[None] + 0.5 - centres[:, None]) / max(1.0, length / target)
+        weights = np.where(np.abs(distance) < 3, np.sinc(distance) * np.sinc(distance / 3), 0)
+        weights = (weights / weights.sum(1, keepdims=True)).astype(np.float32)
+        values = np.floor(np.einsum(pattern, weights, values, optimize=True) + 0.5).clip(0, 255)
+    return values.astype(np.uint8)
 
 
 class PartsEncoder:
@@ -104,45 +103,16 @@ class PartsEncoder:
         short_side: Short side in pixels to which frames are resized. Larger values detect smaller people and cost more.
         levels: Number of pyramid levels, each half the size of the one before. Coarse levels recognise whole bodies,
             fine ones faces. Each cell keeps the descriptor of the most confident level.
-        mirrored: Average with the results for the mirrored frame, which is more reliable and takes twice as long.
-        smallest_person: Minimum height of people to detect, in pixels of the frame, for `in_detail`. None: 40, in
-            frames of up to 1080 rows.
-        engine: Passed to `engine.load_network`, along with `precision` and `threads`.
-
-    Raises:
-        OptionError: For invalid settings.
     """
 
-    def __init__(
-        self,
-        *,
-        short_side: int = 320,
-        levels: int = 1,
-        mirrored: bool = False,
-        smallest_person: float | None = None,
-        engine: str = "auto",
-        precision: str = "auto",
-        threads: int | None = None,
-    ) -> None:
+    def __init__(self, *, short_side: int = 320, levels: int = 1) -> None:
         if levels < 1 or short_side >> (levels - 1) < MULTIPLE:
             raise OptionError(
-                f"a short side of {short_side} pixels is too small for {levels} levels; "
-                f"the coarsest level needs {MULTIPLE} pixels"
+                f"a short side of {short_side} pixels is too small for {levels} levels; choose a larger one"
             )
-        if smallest_person is not None and not smallest_person >= 1:
-            raise OptionError(f"the smallest person must be at least 1 pixel high, not {smallest_person:g}")
-        self.short_side, self.levels, self.mirrored = short_side, levels, mirrored
-        self.smallest_person = smallest_person
-        source = FileSource.read(ENCODER_PATH, dynamic=True)
-        self.network: InferenceNetwork = load_network(source, engine=engine, precision=precision, threads=threads)
-        self.channels = 64
+        self.short_side, self.levels, self.channels = short_side, levels, 64
+        self.network = load_network(FileSource.read(ENCODER_PATH, dynamic=True))
         self.fingerprint = f"parts-encoder:{self.network.digest[:16]}"
-
-    def __repr__(self) -> str:
-        return (
-            f"PartsEncoder(short_side={self.short_side}, levels={self.levels}, mirrored={self.mirrored}, "
-            f"engine={self.network.engine!r})"
-        )
 
     def input_size(self, height: int, width: int, level: int = 0) -> tuple[int, int]:
         """(height, width) of the network's input: multiples of 32, with the aspect ratio kept within one step.
@@ -154,55 +124,20 @@ class PartsEncoder:
         )
         return fitting_size(height * scale, width * scale, MULTIPLE)
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, 64) of (T, H, W, 3) uint8 RGB frames; cells are 4x4 input pixels."""
         sizes = (self.input_size(frames.shape[1], frames.shape[2], level) for level in range(self.levels))
         images, *smaller = (_resized(frames, size) for size in sizes)
-        levels = [self._run(each) for each in smaller]
-        descriptors, certainty = self._run_tiles(images)
+        levels = [self.network(each)[:2] for each in smaller]
+        descriptors, certainty = self.network(images)[:2]
         cells = (descriptors.shape[1], descriptors.shape[2])
         for level in levels:
             for index, (coarse, coarse_certainty) in enumerate(zip(*level, strict=True)):
-                coarse_certainty = confirmed(ops.resize_map(coarse_certainty, cells), certainty[index])
+                coarse_certainty = confirmed(imaging.resize_map(coarse_certainty, cells), certainty[index])
                 is_better = coarse_certainty > certainty[index]
-                descriptors[index][is_better] = ops.resize_map(coarse, cells)[is_better]
-                certainty[index] = ops.greatest([certainty[index], coarse_certainty])
+                descriptors[index][is_better] = imaging.resize_map(coarse, cells)[is_better]
+                certainty[index] = np.maximum.reduce([certainty[index], coarse_certainty])
         return _covering(frames, descriptors)
-
-    def at(self, short_side: int, *, levels: int = 1) -> PartsEncoder:
-        """The same network at another input size, without reloading."""
-        other = copy(self)
-        other.short_side, other.levels = short_side, levels
-        return other
-
-    def in_detail(self, height: int, width: int) -> PartsEncoder | None:
-        """The same network at the resolution that `smallest_person` requires; None if not higher than the current."""
-        short_side = min(height, width, _DETAIL)
-        if self.smallest_person is not None:
-            short_side = min(round(min(height, width) * PERSON / self.smallest_person), _MAX_DETAIL)
-        return self.at(short_side) if short_side > 1.1 * self.short_side else None
-
-    def _run_tiles(self, images: DeviceFrames) -> tuple[Float32Array, Float32Array]:
-        """Like `_run`, but large images are split, which bounds the memory."""
-        parts = [*tiles((0, images.shape[1] // MULTIPLE, 0, images.shape[2] // MULTIPLE))]
-        if len(parts) == 1:
-            return self._run(images)
-        shape = (len(images), images.shape[1] // _STRIDE, images.shape[2] // _STRIDE)
-        descriptors, certainty = np.zeros((*shape, self.channels), np.float32), np.zeros(shape, np.float32)
-        for tile, padded in parts:
-            results = self._run(images[index_of(padded, MULTIPLE)])
-            for whole, result in zip((descriptors, certainty), results, strict=True):
-                whole[index_of(tile, MULTIPLE // _STRIDE)] = result[index_of(tile, MULTIPLE // _STRIDE, padded)]
-        return descriptors, certainty
-
-    def _run(self, images: DeviceFrames) -> tuple[Float32Array, Float32Array]:
-        """Descriptors (T, h, w, 64), and their maximum cosine with the built-in templates, (T, h, w)."""
-        descriptors, certainty = self.network(images)[:2]
-        if self.mirrored:
-            mirrored, half = self.network(ops.mirror(images)), np.float32(0.5)
-            descriptors = (descriptors + ops.mirror(mirrored[0])) * half
-            certainty = (certainty + ops.mirror(mirrored[1])) * half
-        return descriptors, certainty
 
 
 def confirmed(coarse: Float32Array, fine: Float32Array) -> Float32Array:
@@ -218,9 +153,9 @@ def confirmed(coarse: Float32Array, fine: Float32Array) -> Float32Array:
     Returns:
         `coarse`, with -1 outside confirmed detections.
     """
-    count, numbers = ops.pieces(ops.to_host(coarse) >= _COARSE)
-    cells = numbers.ravel()
-    num_confirmed = np.bincount(cells, (ops.to_host(fine) >= _FINE).ravel(), count + 1)
+    numbers = imaging.components(coarse >= _COARSE)
+    cells, count = numbers.ravel(), numbers.max()
+    num_confirmed = np.bincount(cells, (fine >= _FINE).ravel(), count + 1)
     keep = num_confirmed >= _CONFIRMED * np.bincount(cells, minlength=count + 1)
     keep[0] = False
     kept = keep[numbers].astype(np.float32)
@@ -241,7 +176,7 @@ class SignsEncoder:
         self.channels = 3
         self.fingerprint = f"signs:{self.network.digest[:16]}"
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, 3) of (T, H, W, 3) uint8 RGB frames; cells are 4 x 4 pixels of the input."""
         height, width = frames.shape[1:3]
         scale = min(1.0, _SIGNS_LARGEST / min(height, width), 4 * _SIGNS_LARGEST / max(height, width))
@@ -255,7 +190,7 @@ class SignsEncoder:
             if scale * min(height, width) < factor * _MIN_REDUCED:
                 break
             for fine, coarse in zip(descriptors, run(scale / factor), strict=True):
-                resized, text = ops.resize_map(coarse, cells), 1 - fine[..., 0] ** 2
+                resized, text = imaging.resize_map(coarse, cells), 1 - fine[..., 0] ** 2
                 is_better = confirmed(1 - resized[..., 0] ** 2, text) > text
                 fine[is_better] = resized[is_better]
         for each in descriptors:
@@ -268,8 +203,8 @@ def _merge_plates(descriptors: Float32Array) -> None:
 
     Grey plates on cars of the same colour are often classified as words, but rarely over their whole length.
     """
-    text, plate = ops.to_host(1 - descriptors[..., 0] ** 2), ops.to_host(descriptors[..., 2] ** 2)
-    _, numbers = ops.pieces(text >= _TEXT)
+    text, plate = 1 - descriptors[..., 0] ** 2, descriptors[..., 2] ** 2
+    numbers = imaging.components(text >= _TEXT)
     is_plate = np.isin(numbers, numbers[plate >= _PLATE]) & (numbers > 0)
     if is_plate.any():
         descriptors[..., 1][is_plate] = 0
@@ -413,13 +348,6 @@ class ViTEncoder:
             )
         return encoder
 
-    def __repr__(self) -> str:
-        return (
-            f"ViTEncoder({self.backbone!r}, layer={self.layer}, facet={self.facet!r}, stride={self.stride}, "
-            f"short_side={self.short_side}, bins={self.bins}, placement={self.placement!r}, "
-            f"engine={self.network.engine!r})"
-        )
-
     def input_size(self, height: int, width: int) -> tuple[int, int]:
         """(height, width) of the network's input: the configured short side, the other rounded down.
 
@@ -433,11 +361,11 @@ class ViTEncoder:
             size = self.short_side, int(self.short_side * long / short)
         return size if height <= width else (size[1], size[0])
 
-    def __call__(self, frames: DeviceFrames) -> DescriptorGrid:
+    def __call__(self, frames: Frames) -> DescriptorGrid:
         """Compute descriptors (T, h, w, D) of (T, H, W, 3) uint8 RGB frames."""
         height, width = frames.shape[1:3]
         size = self.input_size(height, width)
-        (descriptors,) = self.network(_resized(frames, size, ops.resize_lanczos))
+        (descriptors,) = self.network(_resized(frames, size, _lanczos))
         if self.placement == "frame":
             return _covering(frames, descriptors)
         scale = Point(width / size[1], height / size[0])
@@ -450,29 +378,3 @@ FEATURE_EXTRACTORS: Mapping[str, Callable[..., FeatureExtractor]] = {
     **{name: partial(ViTEncoder, name) for name in BACKBONES},
 }
 """Feature extractors by name. To add one, write a class and add a line here."""
-
-
-_MAX_CELLS = 560  # of a tile; the memory that a network needs grows with its input
-
-Window = tuple[int, int, int, int]  # top, bottom, left and right, in cells
-
-
-def tiles(window: Window) -> Iterator[tuple[Window, Window]]:
-    """Split a large window. Yields each tile without and with one cell of context from its neighbours."""
-    pending = [window]
-    while pending:
-        top, bottom, left, right = tile = pending.pop()
-        row, column = (top + bottom) // 2, (left + right) // 2
-        if (bottom - top) * (right - left) <= _MAX_CELLS:
-            rows = max(top - 1, window[0]), min(bottom + 1, window[1])
-            yield tile, (*rows, max(left - 1, window[2]), min(right + 1, window[3]))
-        elif bottom - top > right - left:
-            pending += [(top, row, left, right), (row, bottom, left, right)]
-        else:
-            pending += [(top, bottom, left, column), (top, bottom, column, right)]
-
-
-def index_of(window: Window, side: int, origin: Window = (0, 0, 0, 0)) -> tuple[slice, slice, slice]:
-    """The index of a window in arrays (T, h, w, ...) that start at `origin`, and have `side` elements per cell."""
-    top, bottom, left, right = (side * (edge - origin[axis]) for edge, axis in zip(window, (0, 0, 2, 2), strict=True))
-    return np.s_[:, top:bottom, left:right]

@@ -12,9 +12,9 @@ from typing import Any, Self
 import numpy as np
 from safetensors import SafetensorError
 
-from .. import ops
+from .. import imaging
 from .._core.errors import DependencyError, OptionError, WeightsError
-from .._core.types import DeviceImage, Float32Array
+from .._core.types import Float32Array, Picture, UInt8Array
 from .boxes import non_maximum_suppression
 from .engine import ModuleSource, load_network
 from .weights import weights_sha256
@@ -54,7 +54,7 @@ class HubDetector:
 
     def __init__(self, name: str, labels: Collection[str] = ("person",), *, threads: int | None = None) -> None:
         self.name, self.labels = name, tuple(labels)
-        folder = _folder_of(name, "detector", FILES)
+        folder = folder_of(name, "detector", FILES)
         config, preprocessing = (_read_json(folder / file) for file in FILES[:2])
         self._zero_shot = (
             _load("object_detector", "OpenVocabularyDetector", folder) if "text_config" in config else None
@@ -96,7 +96,7 @@ class HubDetector:
             names = ", ".join(sorted(self._numbers)[:_MAX_LISTED])
             raise OptionError(f"{self.name} does not know {unknown[0]!r}; choose from {names}{more}")
 
-    def __call__(self, frame: DeviceImage, least: float = 0.5) -> Float32Array:
+    def __call__(self, frame: Picture, least: float = 0.4) -> Float32Array:
         """Detect objects in a frame (H, W, 3) uint8 RGB.
 
         Returns (n, 5) float32: x0, y0, x1, y1 in pixels, and a score from `least` to 1.
@@ -108,14 +108,25 @@ class HubDetector:
             size = max(32, round(height * scale)), max(32, round(width * scale))
             if "height" in self._size:
                 size = self._size["height"], self._size["width"]
-            probabilities, corners = self._network(ops.to_host(ops.resize_image(frame, size))[None])
-            scores = ops.to_host(probabilities)[0][:, [self._numbers[label.lower()] for label in self.labels]].max(-1)
-            boxes = np.column_stack([ops.to_host(corners)[0] * np.array([width, height] * 2, np.float32), scores])
+            probabilities, corners = self._network(imaging.resize_image(frame, size)[None])
+            scores = probabilities[0][:, [self._numbers[label.lower()] for label in self.labels]].max(-1)
+            boxes = np.column_stack([corners[0] * np.array([width, height] * 2, np.float32), scores])
         else:
-            boxes = self._zero_shot(ops.to_host(frame), self.labels)
+            boxes = self._zero_shot(np.asarray(frame), self.labels)
             boxes[:, 4] = (_ZERO_SHOT_GAIN * boxes[:, 4]).clip(0, 1)
         boxes[:, :4] = boxes[:, :4].clip(0, [width, height] * 2)
         return non_maximum_suppression(boxes[boxes[:, 4] >= least], _SAME)
+
+
+class HubSegmenter:
+    """A network of the hub that finds the mask in a box, such as SAM 2.1. For name and errors, see `HubDetector`."""
+
+    def __init__(self, name: str) -> None:
+        self._network = _load("object_detector", "PromptedSegmenter", folder_of(name, "segmenter", FILES[::2]))
+
+    def __call__(self, frame: UInt8Array, boxes: Float32Array) -> Float32Array:
+        """The probabilities (n, h, w) of what is in each of the boxes (n, 4), given as fractions of a frame."""
+        return np.asarray(self._network(frame, boxes), np.float32)
 
 
 def _load(module: str, kind: str, folder: Path, *options: object) -> Any:
@@ -132,7 +143,7 @@ def _load(module: str, kind: str, folder: Path, *options: object) -> Any:
         ) from error
 
 
-def _folder_of(name: str, kind: str, files: Sequence[str]) -> Path:
+def folder_of(name: str, kind: str, files: Sequence[str]) -> Path:
     """Return the folder with the files of a network. Raises WeightsError if any is missing."""
     folder, is_folder, fix = Path(name), Path(name).is_dir(), f"give the folder of a {kind}, or its name on the hub"
     if not is_folder:

@@ -38,7 +38,7 @@ class ObjectDetector(nn.Module):
 
     def __init__(self, folder: Path, mean: Sequence[float], deviation: Sequence[float]) -> None:
         super().__init__()
-        self.model = _load_model(folder)
+        self.model = load_model(folder)
         self.mean, self.deviation = (255 * torch.tensor(each)[:, None, None] for each in (mean, deviation))
 
     def forward(self, images: Tensor) -> tuple[Tensor, Tensor]:
@@ -80,7 +80,7 @@ def silence_logging() -> None:
     log.disable_progress_bar()
 
 
-def _load_model(folder: Path) -> Any:
+def load_model(folder: Path) -> Any:
     config = transformers.AutoConfig.from_pretrained(folder)
     state: dict[str, Tensor] = {}
     given: Any = getattr(config, "backbone_config", None)
@@ -100,3 +100,19 @@ def _load_model(folder: Path) -> Any:
     if state and [name for name in missing if "num_batches" not in name]:
         raise WeightsError(f"the weights in {folder} do not fit its configuration; fetch them again")
     return model.float().eval()
+
+
+class PromptedSegmenter:
+    """SAM or SAM 2 (Ravi et al., 2024) on single frames, see `HubSegmenter`."""
+
+    def __init__(self, folder: Path) -> None:
+        is_second = "sam2" in (folder / "config.json").read_text("utf-8")
+        kind = transformers.Sam2Model if is_second else transformers.SamModel
+        self._model = kind.from_pretrained(folder, local_files_only=True, use_safetensors=True).eval()
+
+    def __call__(self, frame: UInt8Array, boxes: Float32Array) -> Tensor:
+        pixels = (torch.tensor(frame) / 255 - torch.tensor([0.485, 0.456, 0.406])) / torch.tensor([0.229, 0.224, 0.225])
+        pixels = nn.functional.interpolate(pixels.permute(2, 0, 1)[None], (1024, 1024), mode="bilinear", antialias=True)
+        with torch.inference_mode():
+            found = self._model(pixels, input_boxes=1024 * torch.tensor(boxes)[None], multimask_output=False)
+        return found.pred_masks[0, :, 0].sigmoid()

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 from safetensors.numpy import load_file
 
-from .. import ops
+from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, UInt8Array
 from .boxes import box_iou
 from .engine import FileSource, load_network
@@ -62,7 +62,7 @@ class Segmenter:
         if close_ups and ((boxes[:, 2:4] - boxes[:, :2]).prod(1) >= _LARGE**2).any():
             coarse, coarse_parts = self._run(image, side // 2)
             boxes, shares, person = decoded(_fused(output, coarse), least)
-            parts = np.maximum(parts, (parts + ops.resize_map(coarse_parts, (len(parts), parts.shape[1]))) / 2)
+            parts = np.maximum(parts, (parts + imaging.resize_map(coarse_parts, (len(parts), parts.shape[1]))) / 2)
         limits = np.array(image.shape[1::-1] * 2)
         boxes[:, :4] = (boxes[:, :4] * limits / (output.shape[:0:-1] * 2) / _STRIDE).clip(0, limits)
         return Segmentation(boxes, shares, person, parts)
@@ -70,9 +70,9 @@ class Segmenter:
     def _run(self, image: UInt8Array, side: int) -> tuple[Float32Array, Float32Array]:
         height, width = image.shape[:2]
         scale = min(side / min(height, width), 3 * side / max(height, width))
-        resized = ops.resize_image(image, fitting_size(height * scale, width * scale, MULTIPLE))
+        resized = imaging.resize_image(image, fitting_size(height * scale, width * scale, MULTIPLE))
         *features, descriptors = self._encoder(resized[None])
-        return ops.to_host(self._detector(*features)[0])[0], ops.to_host(descriptors)[0] @ self._templates
+        return self._detector(*features)[0][0], descriptors[0] @ self._templates
 
 
 def _fused(fine: Float32Array, coarse: Float32Array) -> Float32Array:
@@ -81,7 +81,7 @@ def _fused(fine: Float32Array, coarse: Float32Array) -> Float32Array:
     Their embeddings are not comparable, and are concatenated: the result has 22 channels.
     """
     factors = np.divide(fine.shape[:0:-1] * 2, coarse.shape[:0:-1] * 2, dtype=np.float32)
-    coarse = np.stack([ops.resize_map(channel, (fine.shape[1], fine.shape[2])) for channel in coarse])
+    coarse = np.stack([imaging.resize_map(channel, (fine.shape[1], fine.shape[2])) for channel in coarse])
     coarse[1:5] *= factors[:, None, None]
     size = np.prod([(each[1] + each[3]) * (each[2] + each[4]) for each in (fine, coarse)], 0) ** 0.25
     weight = 1 - 1 / (1 + (size / _LARGE) ** _STEEPNESS)
@@ -96,10 +96,10 @@ def decoded(output: Float32Array, least: float) -> tuple[Float32Array, Float32Ar
     bottom of the box of the person that it shows; the logit that it shows anybody; and an embedding.
     """
     heat, person = output[0], 1 / (1 + np.exp(-output[5].clip(-30, 30)))
-    centres = ops.pixel_grid(*heat.shape) * _STRIDE + (_STRIDE - 1) / 2
+    centres = imaging.pixel_grid(*heat.shape) * _STRIDE + (_STRIDE - 1) / 2
     channels = np.moveaxis(output, 0, -1)
     cells = np.concatenate([centres - channels[..., 1:3], centres + channels[..., 3:5], channels[..., 6:]], -1)
-    is_peak = (heat >= least) & (heat >= ops.dilate(heat, 1.0))
+    is_peak = (heat >= least) & (heat >= imaging.dilate(heat, 1.0))
     order = np.argsort(-heat[is_peak], kind="stable")
     peaks, scores = cells[is_peak][order], heat[is_peak][order]
     is_kept = np.ones(len(peaks), bool)
@@ -109,7 +109,7 @@ def decoded(output: Float32Array, least: float) -> tuple[Float32Array, Float32Ar
     peaks, scores = peaks[is_kept], scores[is_kept]
     shares = np.zeros((len(peaks), *heat.shape), np.float32)
     if len(peaks):
-        has_owner = ops.dilate(person, 1.5) >= _FAINT
+        has_owner = imaging.dilate(person, 1.5) >= _FAINT
         candidates = cells[has_owner]
         weights = np.exp([_affinity(peak, candidates) for peak in peaks])
         shares[:, has_owner] = weights / (weights.sum(0) + np.exp(_NOBODY))

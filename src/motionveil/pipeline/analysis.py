@@ -5,23 +5,27 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, replace
+from dataclasses import dataclass, replace
 from importlib.metadata import version
+from math import ceil
 from pathlib import Path
 
 from .._core.atomic_files import check_folder, locked, move_into_place, remove
 from .._core.errors import InputError, OptionError, OutputError
 from ..analysis.analyser import refine
-from ..obfuscation.methods import Wanted, where_of
-from ..obfuscation.networks import Networks
-from ..obfuscation.presets import Preset
-from ..outputs.run_manifest import file_digest, plain
+from ..analysis.sources import Annotated
 from ..rendering.selection import Where
+from ..scene.exchange import read_tracks
 from ..scene.scene import OBJECT, PERSON
 from ..scene.storage import Description, Scene
 from ..selective.templates import TemplateLibrary
+from ..settings import OF_RENDERING, Settings
 from ..video import can_reread, file_of, images_in, images_matching, is_pattern, source_name
+from .manifest import file_digest, plain
+from .methods import Wanted, where_in
+from .networks import Networks
 from .runner import OnProgress, Run, Window
+from .stretches import Workers, record_stretches
 
 UNFINISHED = ".unfinished"  # appended to the name of a scene until it is complete
 
@@ -32,10 +36,12 @@ def analyse(
     *,
     hide: str | Sequence[str] | None = None,
     where: Where | None = None,
-    preset: str | Preset | None = None,
+    settings: Settings | None = None,
+    tracks: str | Path | None = None,
     library: TemplateLibrary | None = None,
     networks: Networks | None = None,
     window: Window | None = None,
+    workers: Workers | None = None,
     overwrite: bool = False,
     on_progress: OnProgress | None = None,
 ) -> Scene:
@@ -47,12 +53,14 @@ def analyse(
             the same call continues it. None: a temporary scene, which is gone when it is closed.
         hide: What else to look for: plate, text, or your own templates.
         where: The same as a complete description, which may name `objects`.
-        preset: Settings. Default: those of `networks`, or 'secure'.
-        library: Templates to choose from. Default: those of `default_library`.
+        settings: How people are found.
+        tracks: A file in the format MOT or COCO with more people.
+        library: Templates to choose from. Default: the built-in ones and the user's.
         networks: Loaded networks.
         window: Which part of the source to read.
+        workers: Analyse stretches of the video side by side.
         overwrite: Replace an existing target.
-        on_progress: Called about once per second of video.
+        on_progress: Called as the work advances.
 
     Raises:
         MotionveilError: If the source cannot be read, or the target cannot be written; the message names the fix.
@@ -63,22 +71,20 @@ def analyse(
             obfuscate_video("film.mp4", "heads.mp4", hide="head", scene=scene)
         ```
     """
-    networks = networks or Networks(preset or "secure")
-    settings = Networks(preset).preset if preset else networks.preset
-    wanted = Wanted.of(where_of(hide, where), settings, library)
+    wanted = Wanted.of(where or where_in(None, hide=hide), library)
     if not can_reread(source):
         raise OptionError(f"{source_name(source)} can be read only once, so it cannot be analysed; record it first")
-    wanted, window = replace(wanted, parts=wanted.parts or [PERSON]), window or Window()
+    wanted = replace(wanted, parts=wanted.parts or [PERSON])
+    job = Analysis(source, wanted, settings or Settings(), window or Window(), None if tracks is None else Path(tracks))
     if target is None:
-        return analysed(source, None, wanted, settings, networks, window, on_progress)
-    target = Path(target)
-    unfinished = target.with_name(target.name + UNFINISHED)
+        return job.run(None, networks, workers, on_progress)
+    target, unfinished = Path(target), Path(f"{target}{UNFINISHED}")
     _check_target(target, source, overwrite=overwrite)
     try:
         with locked(target, seconds=0), ExitStack() as stack:
             stack.callback(remove, target.with_name(f".{target.name}.lock"))
             try:
-                analysed(source, unfinished, wanted, settings, networks, window, on_progress).close()
+                job.run(unfinished, networks, workers, on_progress).close()
             except InputError:  # it would fail again
                 remove(unfinished)
                 raise
@@ -90,7 +96,7 @@ def analyse(
 
 def _check_target(target: Path, source: str | Path | int, *, overwrite: bool) -> None:
     path = file_of(source)
-    for each in (target, target.with_name(target.name + UNFINISHED)):
+    for each in (target, Path(f"{target}{UNFINISHED}")):
         if each.exists() and (each.is_dir() or (path is not None and path.exists() and each.samefile(path))):
             raise OutputError(f"{each} is a folder, or the input itself; choose another name")
     if target.exists() and not overwrite:
@@ -98,29 +104,52 @@ def _check_target(target: Path, source: str | Path | int, *, overwrite: bool) ->
     check_folder(target.absolute().parent)
 
 
-def analysed(
-    source: str | Path | int,
-    path: Path | None,
-    wanted: Wanted,
-    preset: Preset,
-    networks: Networks,
-    window: Window,
-    on_progress: OnProgress | None = None,
-) -> Scene:
-    """Analyse a source for what is wanted, into the file of `Scene.begin`. For the other arguments, see `analyse`."""
-    analyser = networks.analyser(wanted.labels, wanted.things, preset)
-    with Run(source, window, planar=True, on_progress=on_progress) as run, ExitStack() as on_error:
-        settings = {"preset": preset.as_record(), "window": asdict(window), "version": version("motionveil")}
-        description = Description(film_digest(source), run.info.width, run.info.height, wanted.labels, plain(settings))
-        scene = on_error.enter_context(Scene.begin(description, path))
-        with run.stages:
-            analyser = replace(analyser, wraps=run.info.is_spherical)
-            for done in analyser.record(run.stages(run.reader), scene):
-                run.advance(done - run.done)
-        refine(scene, analyser.tuning)
-        run.source_file.check()
-        on_error.pop_all()
-    return scene
+@dataclass(frozen=True)
+class Analysis:
+    """All that determines a scene; see `analyse`."""
+
+    source: str | Path | int
+    wanted: Wanted
+    settings: Settings
+    window: Window
+    tracks: Path | None = None
+
+    def run(
+        self, path: Path | None, networks: Networks | None, workers: Workers | None, on_progress: OnProgress | None
+    ) -> Scene:
+        """Analyse the source into the file of `Scene.begin`."""
+        analyser = (networks or Networks()).analyser(self.wanted.labels, self.wanted.things, self.settings)
+        with Run(self.source, self.window, planar=True, on_progress=on_progress) as run, ExitStack() as on_error:
+            info = run.info
+            if self.tracks is not None:
+                if self.window.size is not None:
+                    raise OptionError("the boxes of `tracks` are in pixels of the whole video; omit `size`")
+                boxes = read_tracks(self.tracks, info.width, info.height, None if self.window.end else run.last_frame)
+                first = ceil(info.start * info.frame_rate)
+                analyser = replace(
+                    analyser, sources=[*analyser.sources, Annotated({n - first: each for n, each in boxes.items()})]
+                )
+            made_with = {name: value for name, value in vars(self.settings).items() if name not in OF_RENDERING}
+            made_with |= {
+                "window": self.window,
+                "tracks": self.tracks and file_digest(self.tracks),
+                "version": version("motionveil"),
+            }
+            description = Description(
+                film_digest(self.source), info.width, info.height, self.wanted.labels, plain(made_with)
+            )
+            scene = on_error.enter_context(Scene.begin(description, path))
+            with run.stages:
+                if workers is not None and self.tracks is None and info.duration is not None and not info.is_image:
+                    steps = record_stretches(self.source, self.wanted, self.settings, self.window, info, scene, workers)
+                else:
+                    steps = replace(analyser, wraps=info.is_spherical).record(run.stages(run.reader), scene)
+                for done in steps:
+                    run.advance(done - run.done)
+            refine(scene, analyser.tuning)
+            run.source_file.check()
+            on_error.pop_all()
+        return scene
 
 
 def film_digest(source: str | Path | int) -> str | None:

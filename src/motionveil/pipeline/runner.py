@@ -2,21 +2,19 @@
 
 import time
 import warnings
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
-from functools import cache, partial
+from math import ceil
 from pathlib import Path
 from typing import Self
 
-import numpy as np
+import cv2
 
-from .. import ops
 from .._core.concurrency import Stages
 from .._core.errors import SourceWarning
-from .._core.types import UInt8Array
-from ..video import Source, SourceFile, can_reread, open_source
+from ..video import Source, SourceFile, open_source
 
 
 @dataclass(frozen=True)
@@ -42,17 +40,6 @@ class Progress:
 
 
 OnProgress = Callable[[Progress], None]
-
-
-@dataclass(frozen=True)
-class BatchProgress:
-    """The progress of a batch."""
-
-    done: int  # complete files, including those that were skipped
-    failed: int  # files that failed after all attempts
-    total: int  # all files
-    share: float  # fraction complete, weighted by file size, in [0, 1]
-    seconds_left: float | None  # None if unknown
 
 
 @dataclass(frozen=True)
@@ -85,6 +72,17 @@ class Window:
         return open_source(source, **vars(self), full_depth=full_depth, planar=planar)
 
 
+@contextmanager
+def single_threaded() -> Iterator[None]:
+    """Disable OpenCV's own threads, which slow down stages that run concurrently."""
+    before = cv2.getNumThreads()
+    cv2.setNumThreads(1)
+    try:
+        yield
+    finally:
+        cv2.setNumThreads(before)
+
+
 class Notices(list[str]):
     """Messages for the user, each of which is also issued as a warning."""
 
@@ -108,7 +106,6 @@ class Run:
         stages: Threads of the run.
         notices: Messages for the user.
         done: Number of frames processed so far.
-        first_frames: Returns the result of `first_frames` for this source, which is cached.
     """
 
     def __init__(
@@ -121,10 +118,9 @@ class Run:
         on_progress: OnProgress | None = None,
     ) -> None:
         self.stages, self.notices, self.done = Stages(), Notices(), 0
-        self.first_frames = cache(partial(first_frames, source, window))
         self._on_progress, self._first_share = on_progress, 0.0
         with ExitStack() as stack:
-            stack.enter_context(ops.single_threaded())
+            stack.enter_context(single_threaded())
             self.source_file = stack.enter_context(SourceFile(source))
             self.reader = window.open(source, full_depth=full_depth, planar=planar)
             self.info = self.reader.info
@@ -147,6 +143,11 @@ class Run:
         """Seconds since the source was opened."""
         return time.monotonic() - self._begin
 
+    @property
+    def last_frame(self) -> int | None:
+        """The greatest index that a frame of the whole source can have; None if its length is unknown."""
+        return None if self.info.duration is None else ceil(self.info.duration * self.info.frame_rate)
+
     def advance(self, num_frames: int) -> None:
         """Count frames that were processed, and report progress."""
         self.done += num_frames
@@ -164,30 +165,3 @@ class Run:
     def _report(self, done: float, total: int | None) -> None:
         if self._on_progress is not None:
             self._on_progress(Progress(round(done), total, done / max(self.seconds, 1e-6)))
-
-
-def first_frames(
-    source: str | Path | int, window: Window, *, seconds: float = 2.0, count: int = 6
-) -> UInt8Array | None:
-    """Sample up to `count` frames, evenly over the first `seconds` seconds.
-
-    Returns:
-        (T, H, W, 3) uint8 RGB, or None if the source can be read only once.
-    """
-    if not can_reread(source):
-        return None
-    with window.open(source) as reader:
-        if not reader.rereadable:
-            return None
-        # Drop every other frame when there are too many: their total number is unknown, and they may be large.
-        frames: list[UInt8Array] = []
-        step = 1
-        for clip in reader:
-            for index, frame in enumerate(ops.to_host(clip.frames), clip.start):
-                if index % step == 0:
-                    frames.append(frame)
-                if len(frames) > 2 * count:
-                    frames, step = frames[::2], 2 * step
-            if clip.pts[-1] - reader.info.start >= seconds:
-                break
-    return np.stack([frames[i] for i in np.linspace(0, len(frames) - 1, min(count, len(frames))).astype(int)])

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator
 import cv2
 import numpy as np
 
-from .. import ops
-from .._core.types import Clip, DeviceImage, Float32Array, UInt8Array
+from .. import imaging
+from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import camera_motion
-from ..scene.scene import FRINGE, Keyframe, Mask
+from ..scene.scene import FRINGE, Keyframe
 from .cover import cells_of
 
 _SIDE = 720  # the largest short side of a plate, in pixels
@@ -19,10 +19,10 @@ _SAME, _OTHER = 8.0, 20.0  # differences around the cover up to which a plate is
 _AHEAD = 30.0  # seconds for which the future is searched
 
 
-def canvas_of(frame: DeviceImage) -> UInt8Array:
+def canvas_of(frame: Picture) -> UInt8Array:
     """A frame as an RGB array at the size of its plate."""
     scale = min(1.0, _SIDE / min(frame.shape[:2]))
-    return ops.to_host(ops.resize_image(frame, (round(frame.shape[0] * scale), round(frame.shape[1] * scale))))
+    return imaging.resize_image(frame, (round(frame.shape[0] * scale), round(frame.shape[1] * scale)))
 
 
 def camera_matrix(flow: Float32Array | None, hidden: Mask, size: tuple[int, ...]) -> Float32Array | None:
@@ -38,19 +38,17 @@ def camera_matrix(flow: Float32Array | None, hidden: Mask, size: tuple[int, ...]
 
 def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
     """Copy what is visible of an image (H, W, 3) into a plate (H, W, 4), whose last channel is 255 where it is known."""
-    visible = ops.resize_labels((~hidden).view(np.uint8), (image.shape[0], image.shape[1]))
-    return np.asarray(cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate), np.uint8)
+    visible = imaging.resize_map((~hidden).view(np.uint8), (image.shape[0], image.shape[1]))
+    return cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate)
 
 
 def _warped(plate: UInt8Array, matrix: Float32Array) -> UInt8Array:
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    return np.asarray(cv2.warpAffine(plate, matrix[:2], plate.shape[1::-1], flags=flags), np.uint8)
+    return cv2.warpAffine(plate, matrix[:2], plate.shape[1::-1], flags=flags)
 
 
-def future_plates(
-    clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float
-) -> Iterator[tuple[float, UInt8Array]]:
-    """Yield the time of the first frame of each shot, and a plate for it from the frames that follow.
+def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float) -> Iterator[UInt8Array]:
+    """Yield a plate for the first frame of each shot, from the frames that follow it.
 
     margin: around everybody and everything in the keyframes, as a fraction of the short side.
     """
@@ -59,7 +57,7 @@ def future_plates(
     plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3), False
     for keyframe in (each for each in keyframes if each.time >= time - 1e-4):
         if is_open and plate is not None and (keyframe.flows is None or keyframe.time > start + _AHEAD):
-            yield start, plate
+            yield plate
             is_open = False
         if plate is not None and keyframe.flows is not None and not is_open:
             continue
@@ -82,7 +80,7 @@ def future_plates(
             cv2.copyTo(later, (plate[..., 3] < later[..., 3]).view(np.uint8), plate)
             last = time if plate[::4, ::4, 3].min() < 255 else np.inf
     if is_open and plate is not None:
-        yield start, plate
+        yield plate
 
 
 class CleanPlate:
@@ -105,7 +103,7 @@ class CleanPlate:
         elif (matrix := camera_matrix(flow, hidden, size)) is not None:
             plate = _warped(plate, matrix)
         if forget.any():
-            plate[ops.resize_labels(ops.dilate_mask(forget, 4).view(np.uint8), size) > 0] = 0
+            plate[imaging.resize_map(imaging.dilate(forget, 4).view(np.uint8), size) > 0] = 0
         filled = fill(image, hidden, plate) if hidden.any() else image.copy()
         self._plate = _seen(image, hidden, plate)
         return filled
@@ -116,27 +114,27 @@ def fill(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
 
     A plate fits where it agrees with the image around the cover. It does not behind a car that has moved, for instance.
     """
-    covered = ops.resize_labels(hidden * np.uint8(255), (image.shape[0], image.shape[1]))
+    covered = imaging.resize_map(hidden * np.uint8(255), (image.shape[0], image.shape[1]))
     step = max(1, round(2 * len(image) / len(hidden)))
-    box, filled = ops.box_of(covered > 0, 5 * step), image.copy()
+    box, filled = imaging.box_of(covered > 0, 5 * step), image.copy()
     size = max(1, covered[box].shape[0] // step), max(1, covered[box].shape[1] // step)
-    now, then = (ops.resize_image(each[box], size).astype(np.float32) for each in (image, plate))
-    is_hidden = ops.dilate_mask(ops.resize_image(covered[box], size) > 0, 1)
-    known = ~ops.dilate_mask(then[..., 3] < 254, 1)
-    rim = ops.dilate_mask(is_hidden, 3) & ~is_hidden & known
+    now, then = (imaging.resize_image(each[box], size).astype(np.float32) for each in (image, plate))
+    is_hidden = imaging.dilate(imaging.resize_image(covered[box], size) > 0, 1)
+    known = ~imaging.dilate(then[..., 3] < 254, 1)
+    rim = imaging.dilate(is_hidden, 3) & ~is_hidden & known
     difference = now - then[..., :3]
     around = inpainted(np.dstack([difference, np.abs(difference).max(2)])[::2, ::2], rim[::2, ::2], _OTHER)
-    around = ops.resize_map(around, size)
+    around = imaging.resize_map(around, size)
     trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
-    trust = np.minimum(trust, ops.smooth(trust, 1.5))
+    trust = np.minimum(trust, imaging.smooth(trust, 1.5))
     offset = around[..., :3].clip(-_SAME, _SAME)
     smooth = inpainted(
         np.where(is_hidden[..., None], then[..., :3] + offset, now), np.maximum(trust, ~is_hidden), _GREY
     )
     # The plate adds its detail to the smooth fill as far as it is trusted.
     large = covered[box].shape[0], covered[box].shape[1]
-    rest = ops.resize_image(cv2.convertScaleAbs((smooth - trust[..., None] * (smooth - offset)).clip(0)), large)
-    shares = ops.resize_image(cv2.convertScaleAbs(cv2.merge([trust] * 3), alpha=255), large)
+    rest = imaging.resize_image(cv2.convertScaleAbs((smooth - trust[..., None] * (smooth - offset)).clip(0)), large)
+    shares = imaging.resize_image(cv2.convertScaleAbs(cv2.merge([trust] * 3), alpha=255), large)
     detail = cv2.multiply(cv2.cvtColor(plate[box], cv2.COLOR_RGBA2RGB), shares, scale=1 / 255)
     filled[box] = cv2.copyTo(cv2.add(rest, detail), covered[box], image[box].copy())
     return filled
@@ -153,7 +151,7 @@ def inpainted(values: Float32Array, weights: Float32Array | Mask, default: float
         total = float(shares.sum())
         around = np.full_like(values, np.tensordot(shares, values, 2) / total if total > 1e-6 else default)
     else:
-        half = np.asarray(cv2.pyrDown(each), np.float32)
+        half = cv2.pyrDown(each)
         coarse = cv2.pyrDown(values * each) / (half + np.float32(1e-9))
         around = np.asarray(cv2.resize(inpainted(coarse, (3 * half[..., 0]).clip(0, 1), default), shares.shape[::-1]))
     return np.asarray(around + each * (values - around), np.float32)

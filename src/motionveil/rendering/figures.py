@@ -79,7 +79,8 @@ def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, scale: float) ->
             sleeve = capsules([(shoulder, elbow, 0.2 * reach, 0.175 * reach)], outfit.top, scale, 64)
             folds, grain = cloth.sample(sleeve.window)
             fade = (np.hypot(*sleeve.window.offsets(shoulder)) / (0.6 * reach) - 0.4).clip(0, 1)
-            light = lit(*(-each for each in slopes(folds)), 1.0) + grain
+            dx, dy = slopes(folds)
+            light = lit(-dx, -dy, 1.0) + grain
             yield sleeve._replace(colours=tinted(sleeve.colours, light), opacity=fade * np.float32(arm.opacity))
             bones: list[Bone] = [(elbow, wrist, 0.15 * reach, 0.095 * reach)]
             if arm.hand_opacity < 1:
@@ -179,7 +180,7 @@ def _regions(keypoints: Float32Array, window: Window) -> tuple[Float32Array, Flo
     """Masks from the joints: of all that may be body, without the arms that are drawn; of trousers; and of shoes."""
     points, seen, reach = keypoints[:, :2], keypoints[:, 2] >= VISIBLE, reach_of(keypoints)
     shoulders, hips = points[SHOULDER : SHOULDER + 2], points[HIP : HIP + 2]
-    torso = np.stack([np.linspace(*shoulders, 4), np.linspace(*hips, 4)], 1)
+    torso = np.stack([np.linspace(pair[0], pair[1], 4) for pair in (shoulders, hips)], 1)
     waist = torso[:, :1] + np.array([0, 0.72])[:, None] * np.diff(torso, axis=1)
     arms = [points[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)] for side in (0, 1)]
     lower = [points[np.add([HIP, KNEE, ANKLE, HEEL, TOE], side)] for side in (0, 1)]
@@ -190,7 +191,7 @@ def _regions(keypoints: Float32Array, window: Window) -> tuple[Float32Array, Flo
     trousers = (to_legs < to_top) & (to_legs < 4)
     inner = torso[:, :1] + np.array([0.13, 1])[:, None] * np.diff(torso, axis=1)
     envelope = window.stroke([*inner, *(leg[:2] for leg in lower)], 0.42 * reach) + trousers * (to_legs < 0.3)
-    envelope += window.stroke([(arm[:1] + arm[:2]) / 2 for arm in arms], 0.24 * reach)
+    envelope += window.stroke([(arm[:1] + arm[:2]) * np.float32(0.5) for arm in arms], 0.24 * reach)
     envelope += window.stroke([arm for side, arm in enumerate(arms) if not seen[WRIST + side]], 0.3 * reach)
     envelope += trousers * (not seen[[KNEE, KNEE + 1, ANKLE, ANKLE + 1]].all())
     feet = [leg[3:] for side, leg in enumerate(lower) if seen[ANKLE + side]]
@@ -211,9 +212,9 @@ def _shadows(window: Window, keypoints: Float32Array, arms: Sequence[_Arm], head
 
 def _neck(head: Head, body: Layer, scale: float) -> Layer | None:
     """A neck from a head to the body below it; None if there is none."""
-    centre, points = np.array(head[:2], np.float32), np.argwhere(body.depth[::2, ::2] > 0)[:, ::-1]
+    centre, pixels = np.array(head[:2], np.float32), np.argwhere(body.depth[::2, ::2] > 0)[:, ::-1]
     below = centre + head.radius * (2.1 * unit(np.array(head[3:5])) - 0.35 * np.array(head[5:7]))
-    points = 2 * points / body.window.scale + body.window.origin
+    points = 2 * pixels / body.window.scale + body.window.origin
     near = points[np.linalg.norm(points - below, axis=1) < 1.2 * head.radius]
     if not len(near):
         return None

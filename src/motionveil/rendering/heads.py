@@ -35,7 +35,7 @@ def heads_of(person: Silhouette) -> Iterator[tuple[Head, bool]]:
             near = body[np.linalg.norm(body, axis=1) < 4 * radius]
             down = unit(unit(near.sum(0)) + np.array([0, 0.4]))
             share = float((person.parts[numbers == number] == _HAIR_PART).mean())
-            yield Head(*(centre + person.box[:2]), radius, *down, 0, 0, 4 * share - 2.8), False
+            yield Head(*np.r_[centre + person.box[:2], radius, down, 0, 0, 4 * share - 2.8].tolist()), False
 
 
 def head_layer(head: Head, scale: float, *, has_face: bool) -> Layer:

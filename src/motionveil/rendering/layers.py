@@ -97,7 +97,7 @@ def capsules(bones: Sequence[Bone], colour: Float32Array, scale: float, most: in
 
 def tinted(colours: Float32Array, light: Float32Array) -> Float32Array:
     """Colours (3,) or (h, w, 3) times a brightness (h, w)."""
-    return np.asarray(cv2.merge([light * colours[..., channel] for channel in range(3)]), np.float32)
+    return cv2.merge([light * colours[..., channel] for channel in range(3)])
 
 
 def lit(x: Float32Array, y: Float32Array, z: Float32Array | float) -> Float32Array:
@@ -108,7 +108,7 @@ def lit(x: Float32Array, y: Float32Array, z: Float32Array | float) -> Float32Arr
 
 def slopes(values: Float32Array) -> tuple[Float32Array, Float32Array]:
     """The derivatives of a map (h, w) along x and y."""
-    x, y = (np.asarray(cv2.Sobel(values, -1, dx, 1 - dx, scale=1 / 8), np.float32) for dx in (1, 0))
+    x, y = (cv2.Sobel(values, -1, dx, 1 - dx, scale=1 / 8) for dx in (1, 0))
     return x, y
 
 
@@ -121,7 +121,7 @@ def blurred(values: Float32Array, sigma: float) -> Float32Array:
     """A Gaussian blur of a map, by at least 0.6 pixels."""
     sigma = max(sigma, 0.6)
     width = 2 * int(2.5 * sigma + 0.5) + 1
-    return np.asarray(cv2.GaussianBlur(values, (width, width), sigma, borderType=cv2.BORDER_REPLICATE), np.float32)
+    return cv2.GaussianBlur(values, (width, width), sigma, borderType=cv2.BORDER_REPLICATE)
 
 
 def inflated(mask: Float32Array) -> Float32Array:
@@ -131,7 +131,7 @@ def inflated(mask: Float32Array) -> Float32Array:
         scale = min(1.0, side / max(mask.shape))
         size = max(2, round(mask.shape[1] * scale)), max(2, round(mask.shape[0] * scale))
         inside = cv2.resize(mask, size, interpolation=cv2.INTER_AREA) ** 2
-        solution = np.asarray(cv2.resize(solution, size), np.float32)
+        solution = cv2.resize(solution, size)
         for _ in range(14):
             solution = (cv2.blur(solution, (3, 3), borderType=cv2.BORDER_REPLICATE) + 0.67 / scale**2) * inside
     return blurred(np.sqrt(cv2.resize(solution, mask.shape[::-1]).clip(0)), 0.7 / scale)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.errors import InputError, OptionError
 from .._core.types import Clip, Float32Array
 from ..video import open_source, source_name
@@ -33,11 +33,6 @@ class MaskVideo:
     Raises:
         InputError: If it cannot be read.
         OptionError: While streaming, if there are fewer masks than frames, or (`whole`) more.
-
-    Example:
-        ```
-        region = MaskVideo("masks.mp4")
-        ```
     """
 
     def __init__(self, path: str | Path, *, skip: int = 0, whole: bool = True) -> None:
@@ -64,7 +59,7 @@ class MaskVideo:
                         "the video; give a mask with one frame per video frame, or a single image"
                     )
                 count += len(found)
-                yield ops.stack([ops.resize_map(mask, (height, width)) for mask in found])
+                yield np.stack([imaging.resize_map(mask, (height, width)) for mask in found])
             if self.whole and not self._is_picture and next(masks, None) is not None:
                 raise OptionError(
                     f"the mask {source_name(self.path)} has more frames than the video ({self.skip + count}); "
@@ -74,5 +69,5 @@ class MaskVideo:
     def _masks(self) -> Generator[Float32Array]:
         """Yield the masks (h, w), starting at the first one needed."""
         with open_source(self.path) as opened:
-            frames = (_TABLE[frame.max(-1)] for clip in opened for frame in ops.to_host(clip.frames))
+            frames = (_TABLE[frame.max(-1)] for clip in opened for frame in np.asarray(clip.frames))
             yield from repeat(next(frames)) if self._is_picture else islice(frames, self.skip, None)

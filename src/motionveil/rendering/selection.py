@@ -4,23 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from fractions import Fraction
-from functools import partial
+from functools import reduce
 from itertools import chain, dropwhile
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.concurrency import fork
 from .._core.errors import InputError, OptionError
-from .._core.types import BODY_PARTS, Clip, Float32Array, Part, Region, Silhouette, UInt8Array
-from ..scene.scene import FRINGE, OBJECT, PERSON, SIGNS, Detection, Keyframe, Mask, Track, slices
+from .._core.types import BODY_PARTS, Clip, Float32Array, Mask, Part, Region, Silhouette, UInt8Array
+from ..scene.frames import SceneFrame, Subject, frame_at, scene_frames
+from ..scene.motion import grown
+from ..scene.scene import AREA, FRINGE, MANUAL, OBJECT, PERSON, SIGNS, Detection, Keyframe, Track, slices
 from ..scene.storage import Scene
-from .areas import Shape, record_of, shape_of
+from .areas import Shape
 from .background import future_plates
-from .cover import SceneFrame, Subject, at_full_size, cells_of, scene_frames, with_landmarks
+from .cover import at_full_size, cells_of, cover_landmarks
 from .mask_video import MaskVideo
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
@@ -29,24 +30,14 @@ LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
 _ALL = range(1, FRINGE + 1)
 _PARTS = np.array([0, Part.HAIR, *[Part.FACE] * 4, Part.HAND, Part.ARM, Part.TORSO, Part.LEG, Part.FACE], np.uint8)
 _TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by which a frame may come after a pick
-_AREAS, _PICKS = ("areas", "only_in", "except_areas"), ("keep", "leave_out")
 
 
 class Pick(NamedTuple):
-    """A person or object selected by a point (x, y) in pixels of the frame as it is read, at a time in seconds.
-
-    end: time until which the selection applies; None for the end of the video.
-    """
+    """A person, by a point (x, y) in pixels of the frame as it is read, at a time in seconds."""
 
     x: float
     y: float
     time: float = 0.0
-    end: float | None = None
-
-    @property
-    def place(self) -> str:
-        """The point and time as text, for messages."""
-        return f"{self.x:g},{self.y:g} at {self.time:.2f} s"
 
 
 @dataclass(frozen=True)
@@ -57,16 +48,13 @@ class Where:
         hide: Names of templates and groups; may be empty.
         areas: Shapes to hide as well.
         masks: Masks to hide as well, read by `MaskVideo`.
-        objects: Objects to hide as well, by names that the preset's `detector` knows, such as ``("car", "tv")``.
+        objects: Objects to hide as well, by names that `Settings.detector` knows, such as ``("car", "tv")``.
         whole_frame: Hide everything.
         inverse: Hide everything except the above instead.
-        only_in: Hide nothing outside these shapes.
         except_areas: Shapes that are never hidden.
-        except_masks: Masks that are never hidden.
         keep: People who stay visible from the time of the pick on, while they cannot be mistaken for others.
         keep_people: The same by number, see `Track`.
         only_people: Hide only the people with these numbers, and those who may be mistaken for them.
-        leave_out: False detections, which stay visible from the time of the pick on.
         strength: A factor on the opacity, for research. Below 1, the original shows through, which protects nobody.
 
     Raises:
@@ -84,13 +72,10 @@ class Where:
     objects: tuple[str, ...] = ()
     whole_frame: bool = False
     inverse: bool = False
-    only_in: tuple[Shape, ...] = ()
     except_areas: tuple[Shape, ...] = ()
-    except_masks: tuple[str | Path, ...] = ()
     keep: tuple[Pick, ...] = ()
     keep_people: tuple[int, ...] = ()
     only_people: tuple[int, ...] = ()
-    leave_out: tuple[Pick, ...] = ()
     strength: float = 1.0
 
     def __post_init__(self) -> None:
@@ -105,13 +90,8 @@ class Where:
             raise OptionError("the inverse of the whole frame hides nothing; omit `inverse` or `whole_frame`")
         if not 0 < self.strength <= 1:
             raise OptionError(f"the strength must be above 0 and at most 1, not {self.strength:g}")
-        for pick in (*self.keep, *self.leave_out):
-            if pick.time < 0:
-                raise OptionError(f"the time of a person must be at least 0 seconds, not {pick.time:g}")
-            if pick.end is not None and pick.end <= pick.time:
-                raise OptionError(
-                    f"the end ({pick.end:g} s) must come after the time of the selection ({pick.time:g} s)"
-                )
+        if any(pick.time < 0 for pick in self.keep):
+            raise OptionError("the time of a person must be at least 0 seconds")
 
     @property
     def needs_templates(self) -> bool:
@@ -122,29 +102,6 @@ class Where:
     def keeps_people(self) -> bool:
         """Whether some people stay visible."""
         return bool(self.keep or self.keep_people or self.only_people)
-
-    @property
-    def all_masks(self) -> tuple[str | Path, ...]:
-        """All mask files and folders."""
-        return self.masks + self.except_masks
-
-    def as_record(self) -> dict[str, Any]:
-        """A JSON-serialisable description; masks without their folders."""
-        record = {key: list(value) if isinstance(value, tuple) else value for key, value in vars(self).items()}
-        record |= {key: [record_of(shape) for shape in record[key]] for key in _AREAS}
-        record |= {key: [Path(path).name for path in record[key]] for key in ("masks", "except_masks")}
-        return record | {key: [list(pick) for pick in record[key]] for key in _PICKS}
-
-    @classmethod
-    def from_record(cls, record: Mapping[str, Any]) -> Where:
-        """The inverse of `as_record`; masks are looked up in the working directory. Raises OptionError if invalid."""
-        try:
-            given: dict[str, Any] = {key: tuple(v) if isinstance(v, list) else v for key, v in record.items()}
-            given |= {key: tuple(shape_of(shape) for shape in record[key]) for key in _AREAS}
-            given |= {key: tuple(Pick(*pick) for pick in record[key]) for key in _PICKS}
-            return cls(**given)
-        except (TypeError, KeyError, ValueError) as error:
-            raise OptionError(f"invalid region for this version of motionveil ({error})") from error
 
 
 @dataclass(frozen=True, eq=False)
@@ -174,21 +131,14 @@ class Selection:
     skip: int = 0
     whole: bool = True
 
-    def __repr__(self) -> str:
-        return f"Selection({', '.join([*self.labels, *map(repr, filter(None, [self.saliency]))])})"
-
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip."""
         return (clip.opacity for clip in self.covered(clips) if clip.opacity is not None)
 
     def covered(self, clips: Iterable[Clip]) -> Iterator[Clip]:
-        """Set `opacity`, `what` and `people` of clips. Those without flow get that of the scene."""
-        where, masked = self.where, partial(MaskVideo, skip=self.skip, whole=self.whole)
-        groups: list[list[Region]] = [
-            [*filter(None, [self.saliency]), *where.areas, *map(masked, where.masks)],
-            [*where.only_in],
-            [*where.except_areas, *map(masked, where.except_masks)],
-        ]
+        """Set `opacity`, `what`, `people` and `plates` of clips. Those without flow get that of the scene."""
+        where, masks = self.where, (MaskVideo(path, skip=self.skip, whole=self.whole) for path in self.where.masks)
+        groups: list[Sequence[Region]] = [[*filter(None, [self.saliency]), *where.areas, *masks], where.except_areas]
         own, *copies = fork(clips, 1 + (self.live is not None) + sum(map(len, groups)))
         recent, plates = dict[int, Track](), self._plates()
         frames = [] if self.live is None else [scene_frames(self.live(copies.pop(), recent))]
@@ -197,32 +147,29 @@ class Selection:
         for index, clip in enumerate(replace(each, opacity=None) for each in own):
             if index == 0 and self.scene is not None:
                 frames.append(scene_frames(self.scene.keyframes(float(clip.pts[0]))))
-                choice.pick_before(float(clip.pts[0]), self.scene, (clip.frames.shape[1], clip.frames.shape[2]))
-            hidden, inside, spared = ([next(stream) for stream in group] for group in streams)
+                choice.pick_before(float(clip.pts[0]), self.scene, clip.frames.shape[1:3])
+            hidden, spared = ([next(stream) for stream in group] for group in streams)
             if frames:
                 found = [_merged([_frame_at(each, float(time)) for each in frames]) for time in clip.pts]
                 clip, kept = self._with_subjects(clip, found, choice)
                 spared += kept
-            yield replace(
-                self._combined(clip, hidden, inside, spared),
-                plates=tuple(map(plates, clip.pts, clip.flow_to_previous or ())),
-            )
+            yield replace(self._combined(clip, hidden, spared), plates=tuple(map(plates, clip.flow_to_previous or ())))
         for stream in chain(*streams):  # they check their times and lengths at the end
             next(stream, None)
         choice.check()
 
-    def _plates(self) -> Callable[[Fraction, Float32Array | None], UInt8Array | None]:
-        """Returns what looks up the future plate of each frame in turn, given its time and flow."""
+    def _plates(self) -> Callable[[Float32Array | None], UInt8Array | None]:
+        """Returns what looks up the future plate of each frame in turn, given its flow."""
         where, is_first = self.where, True
         # Only the scene says what is hidden in frames to come.
         if self.reread is None or self.scene is None or self.live or self.saliency or where.areas or where.masks:
-            return lambda time, flow: None
+            return lambda flow: None
         plates = future_plates(self.reread(), self.scene.keyframes(), self.margin)
 
-        def plate(time: Fraction, flow: Float32Array | None) -> UInt8Array | None:
+        def plate(flow: Float32Array | None) -> UInt8Array | None:
             nonlocal is_first
             begins, is_first = is_first or flow is None, False
-            return next(plates, (0, None))[1] if begins else None
+            return next(plates, None) if begins else None
 
         return plate
 
@@ -234,7 +181,7 @@ class Selection:
         covered, kept, what, people = zip(*(self._cells(frame, choice, size) for frame in frames), strict=True)
 
         def full(masks: Sequence[Mask]) -> Float32Array:
-            return ops.stack([at_full_size(mask, size) for mask in masks])
+            return np.stack([at_full_size(mask, size) for mask in masks])
 
         flows = clip.flow_to_previous or tuple(frame.flow for frame in frames)
         clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
@@ -254,34 +201,31 @@ class Selection:
         what = np.zeros(grid, np.uint8)
         silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
         for each in silhouettes:
-            with_landmarks(covered, each)
+            cover_landmarks(covered, each)
             np.copyto(what[slices(each.box)], _PARTS[each.parts], where=each.shares > 0.5)
-        for thing in (each for each in hidden if each.views[0].label in self.labels):
+        for thing in (each for each in hidden if each.views[0].label in (*self.labels, AREA, MANUAL)):
             label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, margin / 2)
+            cells[slices(grown(thing.box, 0, grid) or (0, 0, 0, 0))] |= label == AREA
             what[cells & (what == 0)] = (
                 Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
             )
             covered, kept = covered | cells, kept & ~cells
         return covered, kept, what, tuple(each for each in silhouettes if each.number)
 
-    def _combined(
-        self, clip: Clip, hidden: Sequence[Float32Array], inside: Sequence[Float32Array], spared: Sequence[Float32Array]
-    ) -> Clip:
+    def _combined(self, clip: Clip, hidden: Sequence[Float32Array], spared: Sequence[Float32Array]) -> Clip:
         """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
         where, nothing = self.where, np.zeros(clip.frames.shape[:3], np.float32)
-        opacity = ops.greatest([*hidden, nothing if clip.opacity is None else clip.opacity])
+        opacity = reduce(np.maximum, hidden, nothing if clip.opacity is None else clip.opacity)
         opacity = nothing + 1 if where.whole_frame else 1 - opacity if where.inverse else opacity
         if self.on_ground:
             is_plain = clip.what is None or where.inverse
-            others = opacity if is_plain else ops.greatest([nothing, *hidden])
+            others = opacity if is_plain else np.maximum.reduce([nothing, *hidden])
             what = tuple(
                 _figure(each, None if is_plain else (clip.what or ())[index]) for index, each in enumerate(others)
             )
             clip, opacity = replace(clip, what=what), nothing + 1
-        if inside:
-            opacity = 1 - ops.greatest([1 - opacity, 1 - ops.greatest(inside)])
         if spared:
-            opacity = opacity * (1 - ops.greatest(spared))
+            opacity = opacity * (1 - np.maximum.reduce(spared))
         return replace(clip, opacity=opacity if where.strength == 1 else opacity * np.float32(where.strength))
 
 
@@ -291,8 +235,8 @@ def _views(subjects: Iterable[Subject]) -> Iterator[Detection]:
 
 def _figure(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array:
     """An entry of `Clip.what` in which all that has an opacity (H, W) of at least 0.5 has a label."""
-    labels = 0 if what is None else ops.resize_labels(what, (opacity.shape[0], opacity.shape[1]))
-    return np.where(labels, labels, (ops.to_host(opacity) >= 0.5) * Part.OTHER).astype(np.uint8)
+    labels = 0 if what is None else imaging.resize_map(what, (opacity.shape[0], opacity.shape[1]))
+    return np.where(labels, labels, (opacity >= 0.5) * Part.OTHER).astype(np.uint8)
 
 
 def _frame_at(frames: Iterator[SceneFrame], time: float) -> SceneFrame:
@@ -313,29 +257,22 @@ class _Choice:
         self._where, self._tracks = where, tracks
         self._picked: dict[Pick, Subject] = {}
 
-    def split(self, frame: SceneFrame, size: tuple[int, int]) -> tuple[list[Subject], list[Subject]]:
+    def split(self, frame: SceneFrame, size: tuple[int, ...]) -> tuple[list[Subject], list[Subject]]:
         """The subjects of a frame of (height, width) that are hidden, and the people who are kept."""
-        kept = {
-            *self._where.keep_people,
-            *(each.views[0].number for each in self._active(self._where.keep, frame, size)),
-        }
-        false = {
-            (each.views[0].label, each.views[0].track) for each in self._active(self._where.leave_out, frame, size)
-        }
+        for pick in (pick for pick in self._where.keep if pick.time <= frame.time + _TOLERANCE):
+            self._picked[pick] = self._picked.get(pick) or subject_at(pick, frame, size)
+        kept = {*self._where.keep_people, *(each.views[0].number for each in self._picked.values())}
         hidden, shown = list[Subject](), list[Subject]()
         for subject in frame.subjects:
             is_recognised = all(view.is_recognised for view in subject.views)
-            if (subject.views[0].label, subject.views[0].track) not in false or not is_recognised:
-                is_shown = is_recognised and self._may_be_visible(subject.views[0].number, kept, frame.time)
-                (shown if is_shown else hidden).append(subject)
+            is_shown = is_recognised and self._may_be_visible(subject.views[0].number, kept, frame.time)
+            (shown if is_shown else hidden).append(subject)
         return hidden, shown
 
-    def pick_before(self, time: float, scene: Scene, size: tuple[int, int]) -> None:
-        """Look up the picks before the first frame that is rendered in a scene, if it has their frames."""
-        for pick in (pick for pick in (*self._where.keep, *self._where.leave_out) if pick.time < time):
-            frames = (each for each in scene_frames(scene.keyframes(pick.time)) if each.time >= pick.time - _TOLERANCE)
-            if (frame := next(frames, None)) is not None:
-                self._picked[pick] = subject_at(pick, frame, size)
+    def pick_before(self, time: float, scene: Scene, size: tuple[int, ...]) -> None:
+        """Look up the picks before the first frame that is rendered."""
+        for pick in (pick for pick in self._where.keep if pick.time < time):
+            self._picked[pick] = subject_at(pick, frame_at(scene, pick.time + _TOLERANCE), size)
 
     def check(self) -> None:
         """Raise OptionError if the video ended before the time of a pick."""
@@ -352,15 +289,8 @@ class _Choice:
         only = self._where.only_people
         return possible <= {*kept} or (bool(only) and {*possible, *track.lookalikes}.isdisjoint(only))
 
-    def _active(self, picks: Sequence[Pick], frame: SceneFrame, size: tuple[int, int]) -> Iterator[Subject]:
-        for pick in picks:
-            if pick not in self._picked and pick.time <= frame.time + _TOLERANCE:
-                self._picked[pick] = subject_at(pick, frame, size)
-            if pick in self._picked and (pick.end is None or frame.time < pick.end):
-                yield self._picked[pick]
 
-
-def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, int]) -> Subject:
+def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, ...]) -> Subject:
     """The person or thing at a point of a frame of (height, width). Raises OptionError if there is none."""
     if 0 < pick.time < frame.time - _LATE:
         raise OptionError(
@@ -373,7 +303,6 @@ def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, int]) -> Subject:
     found = sorted((each for each in cells if cells[each]), key=lambda each: cells[each] == FRINGE)
     if not found:
         raise OptionError(
-            f"nobody was found at {pick.place}; choose a point in the middle of a person, in a frame where the "
-            "`preview` shows that they are found"
+            f"nobody was found at {pick.x:g},{pick.y:g} at {pick.time:.2f} s; choose a point in the middle of a person"
         )
     return found[0]

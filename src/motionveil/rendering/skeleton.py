@@ -34,7 +34,7 @@ def _lines(person: Silhouette) -> Iterator[tuple[Float32Array, float]]:
     angles = np.linspace(0, 2 * np.pi, 33)
     circle, points, heads = np.column_stack([np.cos(angles), np.sin(angles)]), person.keypoints, [*heads_of(person)]
     for head, _ in heads:
-        axes = [[head.down_y, -head.down_x], [TALL * head.down_x, TALL * head.down_y]]
+        axes = np.array([[head.down_y, -head.down_x], [TALL * head.down_x, TALL * head.down_y]])
         yield head[:2] + 0.8 * head.radius * circle @ axes, 1.0
     if points is not None:
         yield from ((points[[*bone], :2], 1.0) for bone in _BONES if points[[*bone], 2].min() >= VISIBLE)

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import cv2
 import numpy as np
 
 from .._core.types import Float32Array
+from ..imaging import Map, sample
 from .scene import Box, Detection, intersection, slices, whole
 
-Map = TypeVar("Map", bound=np.ndarray[Any, Any])
 FLOW_STEPS = 16  # per cell of the flow, in which it is stored
 
 
@@ -34,23 +34,15 @@ def source_points(flow: Float32Array, grid: tuple[int, ...]) -> Float32Array:
     """(rows, columns, 2): where a flow (h, w, 2) takes each cell of a grid, as x and y on that grid."""
     rows, columns = grid[:2]
     scaled = flow * np.array([columns / flow.shape[1], rows / flow.shape[0]], np.float32)
-    points = np.asarray(cv2.resize(scaled, (columns, rows)), np.float32)
+    points = cv2.resize(scaled, (columns, rows))
     points[..., 0] += np.arange(columns, dtype=np.float32)
     points[..., 1] += np.arange(rows, dtype=np.float32)[:, None]
     return points
 
 
-def sampled(values: Map, points: Float32Array, *, nearest: bool = False) -> Map:
-    """Sample a map (h, w, ...) at points (H, W, 2). Beyond its edge, the edge continues."""
-    remap: Any = cv2.remap  # OpenCV's type stubs do not allow None for the second map
-    method = cv2.INTER_NEAREST if nearest else cv2.INTER_LINEAR
-    result: Map = remap(values, points, None, method, borderMode=cv2.BORDER_REPLICATE)
-    return result
-
-
 def warped(values: Map, flow: Float32Array, *, nearest: bool = False) -> Map:
     """Move a map (h, w, ...) of the frame that a flow points to into the frame that it starts from."""
-    return sampled(values, source_points(flow, values.shape), nearest=nearest)
+    return sample(values, source_points(flow, values.shape), nearest=nearest)
 
 
 def shift_of(detection: Detection, flow: Float32Array, grid: tuple[int, int]) -> tuple[float, float]:
@@ -73,4 +65,4 @@ def moved(detection: Detection, points: Float32Array, box: Box) -> np.ndarray[An
     frame = grown(detection.box, 1, points.shape)  # empty cells around it, except at the edge of the picture
     if frame is None:
         return np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
-    return sampled(detection.within(frame), points[slices(box)] - np.array(frame[:2], np.float32), nearest=True)
+    return sample(detection.within(frame), points[slices(box)] - np.array(frame[:2], np.float32), nearest=True)

@@ -11,12 +11,13 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from .._core.types import BODY_PARTS, Float32Array, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 
 PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
 """Labels: of people, the prefix for the classes of an object detector, and of text."""
+AREA, MANUAL = "area", "manual"
+"""Labels of the rectangles and the masks that a user has added. They are always hidden."""
 FRINGE = len(BODY_PARTS) + 1
 """Among the cells of a detection: one that may belong to it. It is covered, but not drawn, and never left visible."""
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
@@ -24,7 +25,6 @@ HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes",
 _GRID_SIDE = 360
 
 Box = tuple[int, int, int, int]  # left, top, right and bottom; the last two are exclusive
-Mask = npt.NDArray[np.bool_]
 
 
 def grid_of(height: int, width: int) -> tuple[int, int]:
@@ -133,19 +133,29 @@ class Track:
 
     Attributes:
         number: From 1, in the order of appearance.
-        start: The time at which they are first seen.
-        end: The time at which they are last seen.
+        key: See `Detection.track`.
+        spans: The first and the last time of each period in which they are seen.
         best: Their largest, clearest view.
         rivals: Numbers of people in similar clothes with whom they may have been exchanged, and from which time on.
         lookalikes: Numbers of people who are seen at other times, and may be the same person.
+        label: See `Detection.label`. What a user has added besides people has the number 0.
     """
 
     number: int
-    start: float
-    end: float
+    key: int
+    spans: tuple[tuple[float, float], ...]
     best: Sighting
     rivals: Mapping[int, float] = field(default_factory=dict)
     lookalikes: tuple[int, ...] = ()
+    label: str = PERSON
+
+    @property
+    def start(self) -> float:
+        return self.spans[0][0]
+
+    @property
+    def end(self) -> float:
+        return self.spans[-1][1]
 
 
 @dataclass(frozen=True)
@@ -163,6 +173,15 @@ class Doubt:
     box: tuple[int, int, int, int]
     message: str = ""
     number: int | None = None
+
+
+def joined_spans(spans: Iterable[tuple[float, float]], gap: float) -> tuple[tuple[float, float], ...]:
+    """Periods in order, joined where they are at most `gap` seconds apart."""
+    joined: list[tuple[float, float]] = []
+    for start, end in sorted(spans):
+        first, last = joined.pop() if joined and start - joined[-1][1] <= gap else (start, end)
+        joined.append((first, max(end, last)))
+    return tuple(joined)
 
 
 def intersection(box: Box, other: Box) -> Box | None:

@@ -24,6 +24,7 @@ from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
 from .._core.errors import InputError, OutputError
+from .edits import Edit, edited, edited_doubts, edited_tracks
 from .keypoints import KEYPOINTS, Head
 from .motion import FLOW_STEPS
 from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track
@@ -34,9 +35,20 @@ _TABLES = (
     "CREATE TABLE keyframes (frame INTEGER PRIMARY KEY, time REAL NOT NULL, data BLOB NOT NULL)",
     "CREATE TABLE records (name TEXT, value TEXT NOT NULL)",
     "CREATE INDEX times ON keyframes (time)",
+    "CREATE TABLE edits (number INTEGER PRIMARY KEY, is_undone INTEGER NOT NULL, data BLOB NOT NULL)",
+    "CREATE TABLE patches (frame INTEGER, edit INTEGER, data BLOB NOT NULL, PRIMARY KEY (frame, edit)) WITHOUT ROWID",
 )
 _MAX_ROW = 200_000_000  # bytes of a keyframe after decompression
-_DAMAGE = (sqlite3.Error, zlib.error, SafetensorError, ValueError, LookupError, TypeError, RecursionError)
+_DAMAGE = (
+    sqlite3.Error,
+    zlib.error,
+    SafetensorError,
+    ValueError,
+    LookupError,
+    TypeError,
+    RecursionError,
+    OverflowError,
+)
 _ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(Head._fields),)}
 _PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised")
 
@@ -70,6 +82,8 @@ class Scene:
         tracks: The people, by number.
         doubts: The moments to check, the most important first.
         shots: The times at which shots begin, in seconds.
+        edits: What a user has changed. It is kept apart from what the networks found, and applied when that is read.
+        additions: The areas and masks that edits have added.
 
     Example:
         ```
@@ -85,19 +99,21 @@ class Scene:
         self.tracks: Mapping[int, Track] = {}
         self.doubts: Sequence[Doubt] = ()
         self.shots: Sequence[float] = ()
+        self.edits: Sequence[Edit] = ()
+        self.additions: Sequence[Track] = ()
 
     @classmethod
     def open(cls, path: str | Path) -> Self:
-        """Open a complete scene to read. Raises InputError if it is missing, damaged, or of another version."""
+        """Open a complete scene. Raises InputError if it is missing, damaged, or of another version."""
         path = Path(path)
         if not path.is_file():
             raise InputError(f"there is no scene {path}; create it with: motionveil analyse FILM -o {path}")
         with _reading(str(path)):
-            address = f"{path.resolve().as_uri()}?mode=ro&immutable=1"
+            address = f"{path.resolve().as_uri()}?mode={'rw' if os.access(path, os.W_OK) else 'ro'}"
             scene = cls._read(sqlite3.connect(address, uri=True, check_same_thread=False), str(path))
             if scene._record("sha256") != scene._digest():
                 raise ValueError
-            scene._load_results(scene._record("results"))
+            scene._load_results()
         return scene
 
     @classmethod
@@ -147,15 +163,43 @@ class Scene:
         scene.description = Description(**scene._record("description"))
         return scene
 
-    def keyframes(self, start: float = -inf, *, backwards: bool = False) -> Iterator[Keyframe]:
-        """Yield keyframes one by one, from the last one at or before `start` seconds; or all of them backwards."""
+    def keyframes(self, start: float | None = None, *, backwards: bool = False) -> Iterator[Keyframe]:
+        """Yield keyframes one by one, forwards or backwards, from the last one at or before `start` seconds."""
+        order, step = ("<= ? ORDER BY frame DESC", -1) if backwards else (">= ? ORDER BY frame", 1)
         first = "SELECT frame FROM keyframes WHERE time <= ? ORDER BY time DESC LIMIT 1"
-        order = "< ? ORDER BY frame DESC" if backwards else "> ? ORDER BY frame"
+        edits = self.edits
         with _reading(self.name):
-            index = inf if backwards else (self._row(first, start) or (0,))[0] - 1
+            index = -step * inf if start is None else (self._row(first, start) or (0,))[0]
             while row := self._row(f"SELECT frame, data FROM keyframes WHERE frame {order} LIMIT 1", index):
-                index = row[0]
-                yield _decoded(*row)
+                with self._lock:
+                    patches = self._database.execute(
+                        "SELECT edit, data FROM patches WHERE frame = ?", row[:1]
+                    ).fetchall()
+                index = row[0] + step
+                yield edited(decoded(*row), edits, {edit: decoded(0, data).detections[0] for edit, data in patches})
+
+    def edit(self, edit: Edit, patches: Mapping[int, Detection] | None = None) -> None:
+        """Add an edit, in place of those that were undone. patches: see `Edit`. Raises OutputError."""
+        with self._lock, _writing(self.name), self._database:
+            number = len(self.edits)
+            self._row("DELETE FROM edits WHERE number >= ?", number)
+            self._row("DELETE FROM patches WHERE edit >= ?", number)
+            self._row("INSERT INTO edits VALUES (?, 0, ?)", number, zlib.compress(json.dumps(asdict(edit)).encode()))
+            for index, detection in (patches or {}).items():
+                data = encoded(Keyframe(index, (0,), None, np.zeros((1, 1), bool), (detection,)))
+                self._row("INSERT INTO patches VALUES (?, ?, ?)", index, number, data)
+            self._load_results()
+
+    def undo(self, *, redo: bool = False) -> None:
+        """Undo the last edit, or redo the last one that was undone, if there is one."""
+        with self._lock, _writing(self.name), self._database:
+            self._row("UPDATE edits SET is_undone = ? WHERE number = ?", not redo, len(self.edits) - 1 + redo)
+            self._load_results()
+
+    @property
+    def choices(self) -> dict[str, Any]:
+        """What to hide and how, as far as edits say: `hide`, `keep_people`, `only_people`, `filler`, `expressions`."""
+        return {name: value for edit in self.edits for name, value in edit.choices.items()}
 
     def add(self, keyframes: Iterable[Keyframe]) -> None:
         """Write keyframes, all or none."""
@@ -173,7 +217,7 @@ class Scene:
             lists = {name: [asdict(each) for each in results[name]] for name in ("tracks", "doubts")}
             self._write_record("results", {**lists, "shots": results["shots"]})
             self._write_record("sha256", self._digest())
-            self._load_results(self._record("results"))
+            self._load_results()
 
     def close(self) -> None:
         """Close the file. A temporary scene is gone then."""
@@ -192,7 +236,7 @@ class Scene:
 
     def _write(self, keyframes: Iterable[Keyframe]) -> None:
         for keyframe in keyframes:
-            self._row("REPLACE INTO keyframes VALUES (?, ?, ?)", keyframe.index, keyframe.time, _encoded(keyframe))
+            self._row("REPLACE INTO keyframes VALUES (?, ?, ?)", keyframe.index, keyframe.time, encoded(keyframe))
 
     def _record(self, name: str) -> Any:
         row = self._row("SELECT value FROM records WHERE name = ?", name)
@@ -207,15 +251,26 @@ class Scene:
             digest.update(f"{index} {time}".encode() + data)
         return digest.hexdigest()
 
-    def _load_results(self, results: Mapping[str, Any]) -> None:
-        self.tracks = {each["number"]: _track(**each) for each in results["tracks"]}
-        self.doubts = tuple(Doubt(**{**each, "box": tuple(each["box"])}) for each in results["doubts"])
+    def _load_results(self) -> None:
+        results = self._record("results")
+        rows = self._database.execute("SELECT data FROM edits WHERE NOT is_undone ORDER BY number").fetchall()
+        self.edits = tuple(Edit(**json.loads(zlib.decompressobj().decompress(data, _MAX_ROW))) for (data,) in rows)
+        tracks = edited_tracks([_track(**each) for each in results["tracks"]], self.edits)
+        self.tracks, self.additions = (
+            {each.number: each for each in tracks if each.number},
+            [each for each in tracks if not each.number],
+        )
+        self.doubts = edited_doubts(
+            [Doubt(**{**each, "box": tuple(each["box"])}) for each in results["doubts"]], self.tracks, self.edits
+        )
         self.shots = tuple(map(float, results["shots"]))
 
 
-def _track(best: Any, rivals: Any, lookalikes: Any, **fields: Any) -> Track:
-    numbered = {int(number): float(time) for number, time in dict(rivals).items()}
-    return Track(**fields, best=Sighting(best[0], tuple(best[1])), rivals=numbered, lookalikes=tuple(lookalikes))
+def _track(spans: Any, best: Any, rivals: Any, lookalikes: Any, **fields: Any) -> Track:
+    fields |= {"spans": tuple(map(tuple, spans)), "best": Sighting(best[0], tuple(best[1]))}
+    return Track(
+        **fields, rivals={int(number): float(time) for number, time in rivals.items()}, lookalikes=tuple(lookalikes)
+    )
 
 
 @contextmanager
@@ -235,7 +290,8 @@ def _writing(name: str) -> Iterator[None]:
         raise OutputError(f"{name} cannot be written ({reason}); free some space, or choose another folder") from error
 
 
-def _encoded(keyframe: Keyframe) -> bytes:
+def encoded(keyframe: Keyframe) -> bytes:
+    """A keyframe as a row of a scene, without its index."""
     arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed)}
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
@@ -250,8 +306,8 @@ def _encoded(keyframe: Keyframe) -> bytes:
     return zlib.compress(save({**arrays, "record": np.frombuffer(record.encode(), np.uint8)}))
 
 
-def _decoded(index: int, data: bytes) -> Keyframe:
-    """The inverse of `_encoded`. Raises one of `_DAMAGE` for anything else."""
+def decoded(index: int, data: bytes) -> Keyframe:
+    """The inverse of `encoded`. Raises one of `_DAMAGE` for anything else."""
     arrays = load(zlib.decompressobj().decompress(data, _MAX_ROW))
     times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
     changed = np.unpackbits(arrays["changed"])[: rows * columns].reshape(rows, columns).view(bool)

@@ -1,7 +1,4 @@
-"""Templates, which are reference descriptors of body parts, signs or objects; their libraries; and saliency.
-
-Saliency is the similarity of each pixel to templates (Eq. 1 and 2 of Ilic et al., CVPR 2024).
-"""
+"""Templates, which are reference descriptors of body parts, signs or objects; and their libraries."""
 
 from __future__ import annotations
 
@@ -9,23 +6,22 @@ import json
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, cast, get_args
+from typing import Any, cast
 
 import numpy as np
 import platformdirs
 import safetensors
 import safetensors.numpy
 
-from .. import ops
+from .. import imaging
 from .._core.atomic_files import locked, write_file
 from .._core.errors import OptionError, TemplateError
-from .._core.types import BODY_PARTS, DeviceImage, Float32Array, Point, UInt8Array
-from ..networks.features import DescriptorGrid, FeatureExtractor
+from .._core.types import BODY_PARTS, Float32Array, Mask, Point, UInt8Array
+from ..networks.features import FeatureExtractor
 from ..networks.weights import ASSETS
-from ..ops import Mask
-from ..scene.scene import SIGNS
+from ..scene.scene import AREA, MANUAL, SIGNS
 
 ATTRIBUTES = BODY_PARTS[:-1]  # from the paper
 GROUPS: Mapping[str, tuple[str, ...]] = {
@@ -43,18 +39,16 @@ GROUPS: Mapping[str, tuple[str, ...]] = {
 'kth' and 'sbu' are those that Ilic et al. (CVPR 2024, Sec. 4.1) use for these datasets.
 """
 
-_RESERVED = ("nothing", *GROUPS, *SIGNS)
+_RESERVED = ("nothing", "everything", AREA, MANUAL, *GROUPS, *SIGNS)
 _FORMAT = "motionveil-templates-1"
 _MOST_BYTES, _MOST_TEMPLATES, _MOST_CHANNELS, _MOST_TEXT = 100_000_000, 20_000, 65_536, 500  # limits of a library
 _BUILT_IN = BODY_PARTS
 BUILT_IN_PATH = ASSETS / "templates.safetensors"
+DINOV2_PATH = ASSETS / "dinov2_templates.safetensors"
 OBJECT_FEATURES = "dinov2_vits14"  # backbone of `ViTEncoder` for templates of objects
 _SAME = 0.5  # minimum cosine between the descriptors of one object, after subtracting the mean of the image
 _SHRINKAGE = 2.0  # weight of an isotropic covariance relative to the measured one; with less, the template overfits
 _CLEAR = 0.4  # minimum span of a distinctive object; walls and lawns fall below it
-
-Combine = Literal["max", "mean"]
-_ALIKE = 0.5  # minimum cosine between a template and its replacement, see `matched`
 
 
 @dataclass(frozen=True)
@@ -108,7 +102,7 @@ class Template:
 class TemplateLibrary:
     """An ordered collection of templates, with at most one per name and extractor.
 
-    Immutable: `with_template`, `without` and `made_with` return new libraries.
+    Immutable: `with_templates` and `made_with` return new libraries.
     """
 
     def __init__(self, templates: Iterable[Template] = ()) -> None:
@@ -168,24 +162,10 @@ class TemplateLibrary:
         by_name = {template.name: template for template in reversed(list(self))}
         return [by_name[name] for name in self.names(names)]
 
-    def objects(self, names: Iterable[str]) -> list[Template]:
-        """The templates with these names that show objects, see `Template.is_object`; the last if there are several."""
-        found = {template.name: template for template in self if template.is_object}
-        return [found[name] for name in names if name in found]
-
-    def with_template(self, template: Template) -> TemplateLibrary:
-        """See `with_templates`."""
-        return self.with_templates([template])
-
     def with_templates(self, templates: Iterable[Template]) -> TemplateLibrary:
         """A copy with more templates. Those with the same name and extractor are replaced."""
         new = TemplateLibrary(templates)
         return TemplateLibrary([*(t for t in self if (t.name, t.fingerprint) not in new._templates), *new])
-
-    def without(self, name: str) -> TemplateLibrary:
-        """A copy without the templates of this name. Raises TemplateError if there are none."""
-        self.select([name])
-        return TemplateLibrary(t for t in self if t.name != name)
 
     def save(self, path: str | Path) -> None:
         """Write a safetensors file with the vectors, and fingerprints and origins as JSON in its header."""
@@ -211,13 +191,13 @@ class TemplateLibrary:
                     raise ValueError
                 header = json.loads(metadata["templates"])
                 if len(header) > _MOST_TEMPLATES:
-                    raise TemplateError(f"more than {_MOST_TEMPLATES} templates; export fewer")
+                    raise TemplateError(f"more than {_MOST_TEMPLATES} templates; remove some")
                 return cls(_read(file, key, entry) for key, entry in header.items())
         except TemplateError as error:
             raise error if str(path) in str(error) else TemplateError(f"{path}: {error}") from error
         except Exception as error:
             raise TemplateError(
-                f"{path} is not a motionveil template library; give a file written by: motionveil template export"
+                f"{path} is not a motionveil template library; remove it, and add the templates again"
             ) from error
 
 
@@ -248,6 +228,11 @@ def built_in_library() -> TemplateLibrary:
         ```
     """
     return TemplateLibrary.load(BUILT_IN_PATH)
+
+
+def dinov2_library() -> TemplateLibrary:
+    """The same parts for the embedded DINOv2."""
+    return TemplateLibrary.load(DINOV2_PATH)
 
 
 def default_library() -> TemplateLibrary:
@@ -355,7 +340,7 @@ def make_object_template(
     for point in (*points, *not_points):
         check_point(point, image)
     grid = extractor(image[None])
-    cells = ops.to_host(grid.descriptors[0])
+    cells = grid.descriptors[0]
     centred = cells - cells.mean((0, 1))
     centred /= np.linalg.norm(centred, axis=-1, keepdims=True).clip(1e-12)
 
@@ -365,7 +350,7 @@ def make_object_template(
         highest_other = np.max([np.full(cells.shape[:2], -1.0), *(cosines[point] for point in others)], 0)
         found = []
         for point in points:
-            _, numbers = ops.pieces((cosines[point] >= _SAME) & (cosines[point] > highest_other))
+            numbers = imaging.components((cosines[point] >= _SAME) & (cosines[point] > highest_other))
             number = numbers[grid.cell_at(point)]
             found.append((numbers == number) & (number > 0))
         return found
@@ -417,99 +402,3 @@ def check_fingerprints(templates: Iterable[Template], extractor: FeatureExtracto
                 f"template {template.name!r} has {template.vector.size} values, but these features have "
                 f"{extractor.channels}; create it again"
             )
-
-
-class Cells(NamedTuple):
-    """The position of a map's cells in the frame, as in `DescriptorGrid`."""
-
-    stride: Point
-    offset: Point
-
-
-def clamped_cosines(grid: DescriptorGrid, templates: Sequence[Template]) -> Float32Array:
-    """max(0, cosine) of each cell and template, (T, K, h, w) float32 in [0, 1]: the summand of Eq. 1.
-
-    For templates of objects, `Template.span` is mapped to [0, 1].
-    """
-    vectors = np.stack([template.vector for template in templates])
-    cosines = grid.descriptors @ vectors.T
-    if any(template.is_object for template in templates):
-        begin, full = np.array([template.span for template in templates], np.float32).T
-        cosines = (cosines - begin) / (full - begin)
-    return np.asarray(cosines.clip(0, 1).swapaxes(1, 3).swapaxes(2, 3), np.float32)
-
-
-def combine(maps: Float32Array, how: Combine) -> Float32Array:
-    """Combine maps (..., K, h, w) to (..., h, w): 'mean' is Eq. 1; with 'max', one matching template suffices."""
-    if how == "mean":
-        return cast(Float32Array, maps.mean(axis=-3))
-    if how == "max":
-        each: list[Float32Array] = [maps[..., index, :, :] for index in range(maps.shape[-3])]
-        return ops.greatest(each)
-    raise OptionError(f"unknown combination {how!r}; choose from {', '.join(get_args(Combine))}")
-
-
-def matched(templates: Sequence[Template], grid: DescriptorGrid) -> list[Template]:
-    """Replace each template by the most similar descriptor in the first frame of the grid.
-
-    This adapts the templates to the person in a video, as the published code can do. Templates of objects, and those
-    without a similar descriptor (cosine of at least 0.5), are kept.
-    """
-    cells = ops.to_host(grid.descriptors[0]).reshape(-1, grid.descriptors.shape[-1])
-    found = []
-    for template in templates:
-        cosines = cells @ template.vector
-        best = int(np.argmax(cosines))
-        if cosines[best] >= _ALIKE and not template.is_object:
-            vector = np.asarray(cells[best] / np.linalg.norm(cells[best]), np.float32)
-            template = replace(template, vector=vector, origin=f"{template.origin}; matched to the first frame")
-        found.append(template)
-    return found
-
-
-def refine(values: Float32Array, cells: Cells, factor: int) -> tuple[Float32Array, Cells]:
-    """Resample a map (h, w) to cells smaller by an integer factor; returns it with those cells."""
-    stride = Point(cells.stride.x / factor, cells.stride.y / factor)
-    offset = Point(*(o - (s - t) / 2 for o, s, t in zip(cells.offset, cells.stride, stride, strict=True)))
-    finer = ops.resize_map(values, (values.shape[0] * factor, values.shape[1] * factor))
-    return finer, Cells(stride, offset)
-
-
-def to_frame(values: Float32Array, grid: DescriptorGrid | Cells, size: tuple[int, int]) -> Float32Array:
-    """Resample a map (h, w) to the frame (height, width), bilinear between cell centres: R in Eq. 2."""
-    rows, columns = values.shape
-    (x, y), (left, top) = grid.stride, grid.offset
-    spanning = (size[1], size[0], (x - 1) / 2, (y - 1) / 2)
-    if np.allclose((x * columns, y * rows, left, top), spanning, rtol=0, atol=1e-6):
-        return ops.resize_map(values, size)
-    points = ops.pixel_grid(*size)
-    points[..., 0] = (points[..., 0] - left) / x
-    points[..., 1] = (points[..., 1] - top) / y
-    return ops.sample(values, points)
-
-
-def background(saliency: Float32Array) -> float:
-    """The median of a saliency map (H, W), rounded down to a multiple of 0.05. Only higher values stand out."""
-    return min(float(np.floor(np.median(saliency) * 20) / 20), 0.95)
-
-
-def saliency_maps(frame: DeviceImage, templates: Sequence[Template], extractor: FeatureExtractor) -> Float32Array:
-    """Compute one saliency map per template, (K, H, W) float32 in [0, 1].
-
-    Args:
-        frame: (H, W, 3) uint8 RGB.
-        templates: K templates, made with `extractor`.
-        extractor: Feature extractor.
-
-    Raises:
-        TemplateError: A template was made with another extractor.
-
-    Example:
-        ```
-        maps = saliency_maps(read_picture("film.mp4"), built_in_library().select(["hair", "hand"]), PartsEncoder())
-        ```
-    """
-    check_fingerprints(templates, extractor)
-    grid = extractor(frame[None])
-    maps: Float32Array = clamped_cosines(grid, templates)[0]
-    return ops.stack([to_frame(values, grid, (frame.shape[0], frame.shape[1])) for values in maps])

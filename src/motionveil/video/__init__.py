@@ -26,6 +26,6 @@ from .files import (
     source_name,
 )
 from .metadata import Contents, StreamContents, Tag, read_contents
-from .reading import Video, open_source, open_video, probe, read_picture
+from .reading import open_source, probe, read_picture
 from .source import Source
 from .writer import Target, VideoWriter, check_target

@@ -14,9 +14,9 @@ import numpy as np
 import numpy.typing as npt
 from av.video.reformatter import Interpolation, VideoReformatter
 
-from .. import ops
+from .. import imaging
+from .._core.planar import Planar, Planes, Weights, rgb_of
 from .._core.types import Colours, Float32Array, UInt8Array, UInt16Array
-from ..ops.planar import Planes, rgb_of
 from .files import side_data
 
 Levels = TypeVar("Levels", UInt8Array, UInt16Array)
@@ -42,7 +42,7 @@ def default_matrix(height: int) -> int:
     return BT709 if height >= 720 else BT601
 
 
-def weights_of(height: int) -> ops.Weights:
+def weights_of(height: int) -> Weights:
     """The luma weights of red and blue for the matrix of :func:`default_matrix`."""
     return _WEIGHTS[default_matrix(height)]
 
@@ -77,7 +77,7 @@ class RgbConverter:
             rgb = _encoded(linear, _DISPLAY_LEVELS)
         return rgb
 
-    def planar(self, frame: av.VideoFrame) -> ops.Planar | None:
+    def planar(self, frame: av.VideoFrame) -> Planar | None:
         """The planes of a frame, if it has the pixel format and colours of standard outputs; None otherwise."""
         matrix = self._matrix_of(frame)
         is_standard = (
@@ -91,7 +91,7 @@ class RgbConverter:
         if not is_standard:
             return None
         data = np.concatenate([plane.ravel() for plane in _planes_of(frame)]).reshape(-1, frame.width)
-        return ops.Planar(data, _WEIGHTS[matrix])
+        return Planar(data, _WEIGHTS[matrix])
 
     def deep(self, frame: av.VideoFrame) -> UInt16Array:
         """Convert a frame to RGB with its own primaries and transfer: (height, width, 3) uint16."""
@@ -130,13 +130,13 @@ class YuvConverter:
         self._range = "full" if full else "limited"
         self._graph: av.filter.Graph | None = None
 
-    def __call__(self, frame: UInt8Array | UInt16Array | ops.Planar) -> av.VideoFrame:
+    def __call__(self, frame: UInt8Array | UInt16Array | Planar) -> av.VideoFrame:
         """Convert a (H, W, 3) uint8 or uint16 RGB frame, or a planar one."""
-        if isinstance(frame, ops.Planar):
+        if isinstance(frame, Planar):
             weights = _WEIGHTS[self._matrix or default_matrix(frame.shape[0])]
             if (self._pixel_format, self._range, weights) == ("yuv420p", "limited", frame.weights):
                 return av.VideoFrame.from_numpy_buffer(frame.data, format="yuv420p")
-            frame = frame.rgb
+            frame = np.asarray(frame)
         if frame.dtype != np.uint8:
             picture = av.VideoFrame.from_ndarray(frame, format="gbrp16le")
         elif self._pixel_format == "pal8":
@@ -353,6 +353,6 @@ def cover(deep: UInt16Array, filling: UInt8Array, opacity: Float32Array, colours
     for frame, fill, alpha in zip(deep, filling, opacity, strict=True):
         if not alpha.any():
             continue
-        box = ops.box_of(alpha > 0)
+        box = imaging.box_of(alpha > 0)
         share = alpha[box][..., None]
         frame[box] = np.rint(frame[box] * (1 - share) + to_deep(fill[box], colours) * share).astype(np.uint16)

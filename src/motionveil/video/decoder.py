@@ -24,7 +24,7 @@ from av.video.stream import VideoStream
 
 from .._core.concurrency import interrupts, thread_limit
 from .._core.errors import InputError, OptionError, SourceWarning, TruncatedError, TruncationWarning
-from .._core.types import DeviceImage, VideoInfo
+from .._core.types import Picture, VideoInfo
 from .colour import RgbConverter, colours_of, has_alpha, has_unsupported_colours, to_deep, weights_of
 from .files import (
     DisplayOrientation,
@@ -151,7 +151,7 @@ class StreamSource(Source):
         with closing(Decoder(changed)) as decoder:
             return decoder.frame_rate == other
 
-    def _frames(self) -> Iterator[tuple[DeviceImage, Fraction]]:
+    def _frames(self) -> Iterator[tuple[Picture, Fraction]]:
         decoder, frames = self._begin()
         with closing(decoder):
             clock, convert, shortfall = decoder.clock(), RgbConverter(), None
@@ -181,7 +181,7 @@ class StreamSource(Source):
             if last is not None and not self._cancelled:
                 self._report(decoder, last[1], damage, shapes, shortfall)
 
-    def _picture(self, decoder: Decoder, convert: RgbConverter, frame: av.VideoFrame) -> DeviceImage:
+    def _picture(self, decoder: Decoder, convert: RgbConverter, frame: av.VideoFrame) -> Picture:
         """Convert a frame, rotate it upright, and fit it to the size of the first one."""
         (transpose, flip_x, flip_y), size, aspect = _geometry(decoder, frame)
         is_usual = size == self._size and aspect == self._aspect

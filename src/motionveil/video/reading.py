@@ -1,16 +1,13 @@
 """Opens any supported source, in clips or frame by frame."""
 
 import sys
-from collections.abc import Iterator
 from fractions import Fraction
 from pathlib import Path
-from typing import Any, Self
 from urllib.parse import urlsplit
 
 import av
 
-from .. import ops
-from .._core.errors import InputError, OptionError
+from .._core.errors import InputError
 from .._core.types import UInt8Array, VideoInfo
 from .decoder import StreamSource
 from .files import (
@@ -62,7 +59,7 @@ def open_source(
         frame_rate: Frame rate of an elementary stream (.h264, .hevc, .m4v, .mjpeg), which stores no times; None for
             what it declares, or else 25.
         full_depth: Also provide frames at full bit depth, see `Source.set_aside`.
-        planar: Keep the frames of usual videos as they are stored: `ops.PlanarFrames` instead of numpy arrays.
+        planar: Keep the frames of usual videos as they are stored: `PlanarFrames` instead of numpy arrays.
 
     Returns:
         An iterable of clips.
@@ -168,72 +165,3 @@ def _address(url: str) -> Location:
     name = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()  # passwords stay out of messages
     live = scheme in _LIVE_SCHEMES
     return Location(name, url, None, options=options, timeout=_TIMEOUT, is_live=live, rereadable=not live)
-
-
-class Video:
-    """A video as a sequence of frames that supports iteration, indexing and `len`; a context manager.
-
-    Frames are decoded on demand. Sequential access is as fast as reading; going back restarts at the beginning.
-    `len` decodes the whole video once, because the frame counts of containers are often wrong. info: size, frame rate
-    and more.
-    """
-
-    def __init__(self, source: Source) -> None:
-        self._source = source
-        self.info: VideoInfo = source.info
-        self._frames: Iterator[UInt8Array] | None = None
-        self._next = 0
-        self._count: int | None = None
-
-    def __repr__(self) -> str:
-        rate = f"{float(self.info.frame_rate):g}"
-        return f"Video({self._source.name!r}, {self.info.width}x{self.info.height}, {rate} frames/s)"
-
-    def __iter__(self) -> Iterator[UInt8Array]:
-        """Iterate over all frames, (H, W, 3) uint8 RGB."""
-        for clip in self._source:
-            yield from ops.to_host(clip.frames)
-
-    def __len__(self) -> int:
-        if self._count is None:
-            self._count = sum(len(clip) for clip in self._source)
-        return self._count
-
-    def __getitem__(self, index: int) -> UInt8Array:
-        """One frame, (H, W, 3) uint8 RGB. Raises IndexError beyond the last one."""
-        if not isinstance(index, int):
-            raise OptionError(f"frame indices must be integers, not {index!r}; for several, use itertools.islice")
-        if index < 0:
-            index += len(self)
-        if index < 0:
-            raise IndexError("frame index out of range")
-        if self._frames is None or index < self._next:
-            self._frames, self._next = iter(self), 0
-        for frame in self._frames:
-            self._next += 1
-            if self._next > index:
-                return frame
-        self._count, self._frames = self._next, None
-        raise IndexError(f"frame index {index} out of range for a video of {self._count} frames")
-
-    def close(self) -> None:
-        """Close the file."""
-        self._source.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *error: object) -> None:
-        self.close()
-
-
-def open_video(source: str | Path | int, **options: Any) -> Video:
-    """Open a video as a sequence of frames. Takes the options of `open_source`.
-
-    Example:
-        ```
-        video = open_video("film.mp4", size=240)
-        count, frame = len(video), video[3]
-        ```
-    """
-    return Video(open_source(source, **options))

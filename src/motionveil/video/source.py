@@ -4,14 +4,15 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Self, TypeVar, cast
+from typing import Self, TypeVar
 
 import cv2
 import numpy as np
 
-from .. import ops
+from .. import imaging
 from .._core.errors import InputError, NoFramesError, OptionError
-from .._core.types import Clip, DeviceImage, UInt8Array, UInt16Array, VideoInfo
+from .._core.planar import Weights, as_planar
+from .._core.types import Clip, Picture, UInt8Array, UInt16Array, VideoInfo
 
 Pixels = TypeVar("Pixels", UInt8Array, UInt16Array)
 
@@ -111,7 +112,7 @@ class Source(ABC):
         self.notices: list[str] = []
         self.set_aside: dict[int, UInt16Array] = {}
         self._deep: UInt16Array | None = None  # of the last frame
-        self._planar: ops.Weights | None = None  # if frames are kept as `ops.Planar`
+        self._planar: Weights | None = None  # if frames are kept as `Planar`
 
     @property
     def rereadable(self) -> bool:
@@ -119,7 +120,7 @@ class Source(ABC):
         return True
 
     @abstractmethod
-    def _frames(self) -> Iterator[tuple[DeviceImage, Fraction]]:
+    def _frames(self) -> Iterator[tuple[Picture, Fraction]]:
         """Yield the upright frames of the window, (H, W, 3) RGB or planar in the original size, with their times."""
 
     def cancel(self) -> None:  # noqa: B027 - most sources never block
@@ -138,11 +139,11 @@ class Source(ABC):
         """
         size, start = (self.info.width, self.info.height), 0
         length = self.options.clip_length or max(1, min(8, _CLIP_BYTES // (3 * size[0] * size[1])))
-        batch: list[tuple[DeviceImage, Fraction, UInt16Array | None]] = []
+        batch: list[tuple[Picture, Fraction, UInt16Array | None]] = []
         for frame, time in self._frames():
             if isinstance(frame, np.ndarray):  # planar frames have the right size already
                 frame = resized(frame, size)
-            frame = frame if self._planar is None else ops.as_planar(frame, self._planar)
+            frame = frame if self._planar is None else as_planar(frame, self._planar)
             batch.append((frame, time, None if self._deep is None else resized(self._deep, size)))
             if len(batch) == length:
                 yield self._clip(start, batch)
@@ -152,11 +153,11 @@ class Source(ABC):
         elif not start:
             raise self._no_frames()
 
-    def _clip(self, start: int, batch: list[tuple[DeviceImage, Fraction, UInt16Array | None]]) -> Clip:
+    def _clip(self, start: int, batch: list[tuple[Picture, Fraction, UInt16Array | None]]) -> Clip:
         frames, times, deep = zip(*batch, strict=True)
         if deep[0] is not None:
             self.set_aside[start] = np.stack(deep)
-        return Clip(ops.stack(frames), start, times)
+        return Clip(imaging.stack(frames), start, times)
 
     def _no_frames(self) -> InputError:
         if not self.options.is_windowed:
@@ -178,4 +179,4 @@ def resized(frame: Pixels, size: tuple[int, int]) -> Pixels:
     if (frame.shape[1], frame.shape[0]) == size:
         return frame
     shrinking = size[0] * size[1] < frame.shape[0] * frame.shape[1]
-    return cast(Pixels, cv2.resize(frame, size, interpolation=cv2.INTER_AREA if shrinking else cv2.INTER_LINEAR))
+    return cv2.resize(frame, size, interpolation=cv2.INTER_AREA if shrinking else cv2.INTER_LINEAR)

@@ -25,7 +25,6 @@ from av.video.stream import VideoStream
 from PIL import Image
 from PIL.PngImagePlugin import PngInfo
 
-from .. import ops
 from .._core.atomic_files import check_folder, move_into_place, remove, temporary_path
 from .._core.concurrency import ordinary_scheduling
 from .._core.errors import InputError, MotionveilError, OptionError, OutputError
@@ -313,7 +312,7 @@ class _ImageWriter:
         if self.pattern is None and self._count:
             raise OutputError("a still image holds one frame: name a video file, a folder, or a pattern like %06d.png")
         self._count += 1
-        pixels = ops.to_host(frame)
+        pixels = np.asarray(frame)
         if self.alpha is not None:
             pixels = with_alpha(pixels, self.alpha)
         path.write_bytes(self._encoded(pixels))

@@ -5,16 +5,16 @@ from typing import Any
 import click
 
 from motionveil import DependencyError
-from motionveil.commands import LazyGroup
+from motionveil.cli.groups import LazyGroup
 
 _DATA, _RUN = f"{__package__}.data", f"{__package__}.run"
 _COMMANDS = {  # subcommand → location, short help
     "data": (f"{_DATA}:command", "Check or browse a dataset."),
     "saliency": (f"{_DATA}:saliency_command", "Write saliency maps of a whole dataset."),
-    "export": (f"{_DATA}:export_command", "Write flow, saliency, noise and masks of a whole dataset."),
     "overlap": (f"{_DATA}:overlap_command", "Measure how much saliency maps overlap."),
     "run": (f"{_RUN}:run_command", "Run or resume an experiment: obfuscate, train, evaluate."),
-    "learn": (f"{_RUN}:learn_command", "Train learned obfuscators, for use with: motionveil obfuscate."),
+    "learn": (f"{_RUN}:learn_command", "Train learned obfuscators."),
+    "apply": (f"{_RUN}:apply_command", "Obfuscate a video with a learned obfuscator."),
     "search": (f"{_RUN}:search_command", "Search for selective settings that keep actions and hide an attribute."),
     "report": (f"{_RUN}:report_command", "Create tables, figures and an HTML page from results."),
     "networks": (f"{_RUN}:networks_command", "List the networks."),

@@ -6,21 +6,13 @@ from typing import Any
 import click
 from tqdm import tqdm
 
-from motionveil import Window
-from motionveil.commands import (
-    NAMES,
-    PanelCommand,
-    Whole,
-    export_options,
-    option_set,
-    saliency_options,
-    say,
-    write_exports,
-    write_maps,
-)
+from motionveil.cli.groups import option_set
+from motionveil.cli.options import NAMES, Whole, extractor_of, feature_options
+from motionveil.cli.terminal import is_quiet, say, tell
+from motionveil.selective.method import TemplateSaliency, selective_method
 
-from ..copies.measuring import dataset_statistics, overlaps
-from ..datasets import DATASETS, AnnotatedDataset, get_dataset
+from ..copies.measuring import dataset_statistics, overlaps, write_maps
+from ..datasets import DATASETS, get_dataset
 from ..datasets.checking import describe, missing_sources
 from ..datasets.page import write_page
 from ..datasets.sources import is_pattern
@@ -65,22 +57,20 @@ def check_command(name: str, root: Path, annotations: Path | None) -> int:
     "--hide", type=NAMES, default="person", show_default=True, help="Templates or groups, separated by commas."
 )
 @click.option("--overwrite", is_flag=True, help="Overwrite an existing file.")
-@click.option("-q", "--quiet", is_flag=True, help="Hide progress and summary.")
-def show_command(name: str, root: Path, annotations: Path | None, output: Path, quiet: bool, **options: Any) -> int:
+def show_command(name: str, root: Path, annotations: Path | None, output: Path, **options: Any) -> int:
     """Write an HTML page with some clips of each class and split: frames, flow, saliency, noise, result.
 
     The page shows originals: protect it like the dataset.
     """
     dataset = get_dataset(name, root, annotations)
-    with tqdm(desc=name, unit=" clips", delay=2, disable=quiet or None, dynamic_ncols=True, leave=False) as bar:
+    with tqdm(desc=name, unit=" clips", delay=2, disable=is_quiet() or None, dynamic_ncols=True, leave=False) as bar:
 
         def on_progress(done: int, total: int) -> None:
             bar.total = total
             bar.update(done - bar.n)
 
         count = write_page(dataset, output, on_progress=on_progress, **options)
-    if not quiet:
-        say(f"{output}  ({count} clips; it shows originals: protect it like the dataset)")
+    tell(f"{output}  ({count} clips; it shows originals: protect it like the dataset)")
     return 0
 
 
@@ -93,44 +83,32 @@ def statistics_command(name: str, root: Path, annotations: Path | None) -> int:
     """
     videos = [root / source for source in get_dataset(name, root, annotations).sources()]
     found = dataset_statistics(tqdm(videos, desc=name, unit=" videos", delay=2, leave=False, disable=None))
-    say(f'statistics = "{found.as_text()}"')
+    say(f'statistics = "{found}"')
     return 0
 
 
 _FOLDER = click.Path(path_type=Path, file_okay=False, exists=True)
 
 
-@click.command(name="saliency", cls=PanelCommand, epilog=_EPILOG)
+@click.command(name="saliency", epilog=_EPILOG)
 @of_dataset
-@saliency_options
+@click.option("-o", "--output", type=click.Path(path_type=Path), required=True, help="Folder to write.")
+@click.option("--hide", type=NAMES, default="attributes", show_default=True, help="Templates or groups.")
+@feature_options
 def saliency_command(name: str, root: Path, annotations: Path | None, output: Path, **options: Any) -> int:
     """Write saliency maps of all videos of a dataset: OUTPUT/<folder of the video>/<video>/<attribute>/<frame>.png.
 
-    Folders, videos and frames keep their names.
+    Videos that are complete are skipped.
     """
-    places = places_in(get_dataset(name, root, annotations), output)
-    return write_maps(places, options, Window(), keep_names=True)
-
-
-@click.command(name="export", cls=PanelCommand, epilog=_EPILOG)
-@of_dataset
-@export_options
-def export_command(name: str, root: Path, annotations: Path | None, output: Path, **options: Any) -> int:
-    """Write the steps of the method for all videos of a dataset: OUTPUT/<folder of the video>/<video>/flow, noise ….
-
-    Folders, videos and frames keep their names.
-    """
-    places = places_in(get_dataset(name, root, annotations), output)
-    return write_exports(places, options, Window(), keep_names=True)
-
-
-def places_in(dataset: AnnotatedDataset, output: Path) -> list[tuple[str | int, Path]]:
-    """All sources of a dataset, with the folders for their results."""
-    places: list[tuple[str | int, Path]] = []
-    for source in dataset.sources():
-        video = Path(source).parent if is_pattern(source) else Path(source)
-        places.append((str(dataset.root / source), output / video.parent))
-    return places
+    region = selective_method(options["hide"], extractor_of(options)).region
+    assert isinstance(region, TemplateSaliency)
+    sources = get_dataset(name, root, annotations).sources()
+    for source in tqdm(sources, desc=name, unit=" videos", delay=2, leave=False, disable=is_quiet() or None):
+        folder = output / (Path(source).parent if is_pattern(source) else Path(source).with_suffix(""))
+        if not (folder / "settings.json").exists():
+            write_maps(root / source, folder, region.templates, region.extractor)
+    tell(output)
+    return 0
 
 
 @click.command(name="overlap")
@@ -140,7 +118,7 @@ def overlap_command(folder: Path, other: Path | None) -> int:
     """Measure how much saliency maps overlap: those of each pair of attributes, or those of each attribute in two
     folders.
 
-    MAPS are folders written by: motionveil saliency, motionveil bench saliency.
+    MAPS are folders written by: motionveil bench saliency.
     """
     found = overlaps(folder, other)
     say(f"{'':<26}shared  correlation  frames")

@@ -11,10 +11,14 @@ from typing import TYPE_CHECKING, Any
 import click
 from tqdm import tqdm
 
-from motionveil import OptionError, OutputError
-from motionveil.commands import Number, Whole, option_set, say
+from motionveil import OptionError, Options, OutputError
+from motionveil.cli.groups import option_set
+from motionveil.cli.obfuscate import run_one
+from motionveil.cli.options import Number, Whole
+from motionveil.cli.terminal import is_quiet, say
 
 from ..files import check_folder, write_file
+from ..learned import load_learned
 
 if TYPE_CHECKING:
     from ..adversarial.learner import Instance
@@ -38,7 +42,6 @@ dataset_options = option_set(
                  help="Threads for networks; use 1 when several processes share the work."),
     click.option("--memory", type=Number(0.1, 1e6), default=3.0, show_default=True,
                  metavar="GIB", help="Memory for decoded clips when the disk is full."),
-    click.option("-q", "--quiet", is_flag=True, help="Hide progress."),
 )  # fmt: skip
 experiment_options = option_set(
     dataset_options,
@@ -84,7 +87,7 @@ def run_command(experiment: Path, **options: Any) -> int:
     to share the work.
     """
     benchmark = _open(_read(experiment, options).only(options["only"]), options)
-    with step_bar(quiet=options["quiet"]) as bar:
+    with step_bar() as bar:
         if options["dry_run"]:
             from ..protocols.estimating import estimate
 
@@ -94,14 +97,14 @@ def run_command(experiment: Path, **options: Any) -> int:
     if options["dry_run"]:
         for line in found.lines():
             say(line)
-    elif not options["quiet"]:
+    elif not is_quiet():
         results = benchmark.places.results
         say(f"{results}  (tables and figures: motionveil bench report {results} -o report)")
     return 0
 
 
 @contextmanager
-def step_bar(*, quiet: bool) -> Iterator[Callable[[Step], None]]:
+def step_bar() -> Iterator[Callable[[Step], None]]:
     """A progress bar on a terminal; otherwise a line every 10% for each obfuscator."""
     last: tuple[str, int | str] = ("", 0)
 
@@ -120,14 +123,14 @@ def step_bar(*, quiet: bool) -> Iterator[Callable[[Step], None]]:
             bar.n = step.done
             bar.set_postfix_str(detail, refresh=False)
             bar.refresh()
-        elif part != last and not quiet:
+        elif part != last and not is_quiet():
             more = f",{detail}" if is_learning else ""
             say(f"motionveil: {name}: {step.done} of {step.total}{more}", error=True)
         last = part
 
     look = "{desc}: {n_fmt}/{total_fmt}{postfix}, {elapsed}<{remaining}"
     try:
-        with tqdm(disable=quiet or None, dynamic_ncols=True, leave=False, bar_format=look) as bar:
+        with tqdm(disable=is_quiet() or None, dynamic_ncols=True, leave=False, bar_format=look) as bar:
             yield show
     except KeyboardInterrupt:
         say("motionveil: interrupted; run the same command again to resume", error=True)
@@ -137,7 +140,7 @@ def step_bar(*, quiet: bool) -> Iterator[Callable[[Step], None]]:
 @click.command(name="learn")
 @experiment_options
 @click.option("-o", "--output", type=_PATH, required=True,
-              help="Folder for NAME-SEED.safetensors, for use with: motionveil obfuscate --checkpoint.")  # fmt: skip
+              help="Folder for NAME-SEED.safetensors, for use with: motionveil bench apply.")  # fmt: skip
 @click.option("--only", multiple=True, metavar="NAME", help="Only this learned obfuscator. Repeatable.")
 @_REHEARSE
 @click.option("--dry-run", is_flag=True, help="Report what is left to do, with an estimate of the time.")
@@ -182,10 +185,10 @@ def learn_command(experiment: Path, output: Path, only: tuple[str, ...], overwri
                 f"{target} exists and is another one; choose another folder, or allow it with --overwrite"
             )
         write_file(target, data)
-        if not options["quiet"]:
-            say(f"{target}  (use it with: motionveil obfuscate VIDEO --checkpoint {target})")
+        if not is_quiet():
+            say(f"{target}  (use it with: motionveil bench apply {target} VIDEO -o OUT)")
 
-    with step_bar(quiet=options["quiet"]) as bar:
+    with step_bar() as bar:
         benchmark.learn(instances, bar, write)
     return 0
 
@@ -212,10 +215,10 @@ def search_command(experiment: Path, output: Path, trials: int | None, overwrite
     results = options["results"] or Path("results") / f"{chosen.name}_search.jsonl"
     places = Places(options["root"], options["annotations"], options["work"], results)
     search = Search(chosen, places, memory=options["memory"], threads=options["threads"])
-    with step_bar(quiet=options["quiet"]) as bar:
+    with step_bar() as bar:
         found = search.run(trials, bar)
     write_file(output, snippet(found, chosen.name).encode())
-    if not options["quiet"]:
+    if not is_quiet():
         say(verdict(found))
         say(f"{output}  (put it into an experiment, and its name among the retrained; trials: {results})")
     return 0
@@ -244,9 +247,8 @@ def networks_command() -> None:
               help="Show this video under each obfuscation. The page then shows the original.")  # fmt: skip
 @click.option("--learned", type=_PATH, metavar="FOLDER", help="Plot the training of those learned obfuscators in this "
               "folder that the results name, and with --video show their output.")  # fmt: skip
-@click.option("-q", "--quiet", is_flag=True, help="Hide the summary.")
 def report_command(
-    results: tuple[Path, ...], output: Path, published: bool, video: Path | None, learned: Path | None, quiet: bool
+    results: tuple[Path, ...], output: Path, published: bool, video: Path | None, learned: Path | None
 ) -> int:
     """Create all tables and figures from result rows: an HTML page, Markdown, LaTeX, PDF and PNG.
 
@@ -275,6 +277,17 @@ def report_command(
             learned={each.name: each.obfuscator for each in reversed(trainings)},  # those with the lowest seeds
         )
     files = write_report(rows, output, published=published, sheets=sheets, trainings=trainings)
-    if not quiet:
+    if not is_quiet():
         say(f"{files[0]}  ({len(rows)} rows, {len(files)} files)")
     return 0
+
+
+@click.command(name="apply")
+@click.argument("checkpoint", type=click.Path(path_type=Path))
+@click.argument("source", type=click.Path(), metavar="IN")
+@click.option("-o", "--output", type=click.Path(path_type=Path), required=True, help="File to write.")
+@click.option("--overwrite", is_flag=True, help="Overwrite existing output.")
+def apply_command(checkpoint: Path, source: str, output: Path, overwrite: bool) -> None:
+    """Obfuscate a video with a CHECKPOINT of: motionveil bench learn"""
+    say("motionveil: warning: a learned method hides only what its training covered; check the result", error=True)
+    run_one(source, output, Options(obfuscator=load_learned(checkpoint), overwrite=overwrite))

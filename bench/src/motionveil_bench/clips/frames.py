@@ -15,12 +15,14 @@ import numpy as np
 from filelock import FileLock
 from torch.utils.data import get_worker_info
 
-from motionveil import DISFlow, InputError, drawing, open_source
+from motionveil import InputError, open_source
+from motionveil.flow.motion import DISFlow
 
 from ..arrays import Float32Array, UInt8Array
 from ..copies.preparation import Preparation
 from ..datasets.sources import files_of, is_pattern
 from ..files import replacing
+from ..flow_colours import flow_colours
 from ..records import Record, hash_of
 
 _log = logging.getLogger("motionveil.bench")  # displayed by the command line, like all loggers of motionveil
@@ -54,7 +56,7 @@ def flow_pictures(flow: UInt8Array, *, mirrored: bool = False) -> UInt8Array:
 def _colours() -> UInt8Array:
     """Return (256, 256, 3): the colour of each flow that bytes can represent, by y and x."""
     axis = (np.arange(256, dtype=np.float32) - _STILL) / _LEVELS
-    return drawing.flow_colours(np.stack(np.meshgrid(axis, axis), -1).astype(np.float32), largest=1.0)
+    return flow_colours(np.stack(np.meshgrid(axis, axis), -1).astype(np.float32), largest=1.0)
 
 
 class FrameStore:
@@ -74,7 +76,7 @@ class FrameStore:
         self._limit = int(memory * 2**30)
         self._spare = spare
         self._writes = True
-        self._flow = DISFlow(preset="fast", short_side=_FLOW_SIDE)
+        self._flow = DISFlow(short_side=_FLOW_SIDE)
         self._expected: dict[str, set[Span]] = {}
         self._folders: dict[tuple[str, str], tuple[Path, Path]] = {}
         self._kept: OrderedDict[Path, Any] = OrderedDict()

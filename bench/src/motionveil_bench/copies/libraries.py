@@ -6,20 +6,15 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
 
-from motionveil import (
-    FeatureExtractor,
-    OptionError,
-    PartsEncoder,
-    TemplateError,
-    TemplateLibrary,
-    Window,
-    built_in_library,
-    find_templates,
-    first_frames,
-)
+from motionveil import OptionError, TemplateLibrary, Window
+from motionveil._core.errors import TemplateError
+from motionveil.networks.features import FeatureExtractor, PartsEncoder
+from motionveil.selective.templates import built_in_library
 
 from ..arrays import UInt8Array
+from ..first_frames import first_frames
 from ..records import hash_of, lock_of
+from .template_transfer import find_templates
 
 _VERSION = 1  # bump this if the same videos would yield different templates
 _log = logging.getLogger("motionveil.bench")
@@ -56,7 +51,7 @@ def with_found(library: TemplateLibrary, extractor: FeatureExtractor, frames: Se
     there = library.made_with(extractor.fingerprint)
     absent = [template for template in library.made_with(finder.fingerprint) if template.name not in there]
     found = find_templates(absent, frames, finder, extractor) if absent else []
-    return library.with_templates(each.template for each in found)
+    return library.with_templates(found)
 
 
 @dataclass

@@ -1,32 +1,46 @@
 """Colour statistics of a dataset, and the overlap of saliency maps."""
 
-from collections.abc import Iterable
+import json
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import combinations_with_replacement
 from pathlib import Path
 
 import numpy as np
 
-from motionveil import InputError, NoiseStatistics, Window, first_frames, read_picture
+from motionveil import InputError, Window, drawing, open_source, read_picture
+from motionveil.networks.features import FeatureExtractor
+from motionveil.selective.method import saliency_maps
+from motionveil.selective.templates import Template
+
+from ..files import write_file
+from ..first_frames import first_frames
 
 
-def dataset_statistics(videos: Iterable[Path]) -> NoiseStatistics:
-    """Return mean and standard deviation per channel (Eq. 3 of Ilic et al.), from eight frames of each video.
+def dataset_statistics(videos: Iterable[Path]) -> str:
+    """Return mean and deviation per channel (Eq. 3 of Ilic et al.) as `statistics_of` reads them, from eight frames each.
 
     Raises InputError if a video cannot be read, or if there are none.
     """
     found = [
-        NoiseStatistics.of(frames)
+        [np.mean((frames / 255) ** power, (0, 1, 2)) for power in (1, 2)]
         for video in videos
         if (frames := first_frames(video, Window(), seconds=float("inf"), count=8)) is not None
     ]
     if not found:
         raise InputError("no video to measure; check the dataset with: motionveil bench data check")
-    means = np.array([each.mean for each in found])
-    squares = np.array([each.std for each in found]) ** 2 + means**2
-    mean = means.mean(0)
-    std = np.sqrt(np.maximum(squares.mean(0) - mean**2, 0))
-    return NoiseStatistics((mean[0], mean[1], mean[2]), (std[0], std[1], std[2]), measured=True)
+    mean, squares = np.mean(found, 0)
+    deviation = np.sqrt(np.maximum(squares - mean**2, 0))
+    return " / ".join(" ".join(f"{number:.4f}" for number in part) for part in (mean, deviation))
+
+
+def write_maps(source: Path, folder: Path, templates: Sequence[Template], extractor: FeatureExtractor) -> None:
+    """Write the saliency of each template in each frame as FOLDER/<template>/<frame>.png, then FOLDER/settings.json."""
+    with open_source(source) as reader:
+        for index, frame in enumerate(frame for clip in reader for frame in clip.frames):
+            for template, values in zip(templates, saliency_maps(frame, templates, extractor), strict=True):
+                drawing.write_image(folder / template.name / f"{index:06}.png", np.rint(255 * values).astype(np.uint8))
+    write_file(folder / "settings.json", json.dumps({"features": extractor.fingerprint}).encode())
 
 
 @dataclass(frozen=True)
@@ -41,7 +55,7 @@ class Overlap:
 
 
 def overlaps(folder: Path, other: Path | None = None) -> list[Overlap]:
-    """Compare maps written by `motionveil saliency`: each pair of attributes in a folder, or each attribute with itself
+    """Compare maps written by `motionveil bench saliency`: each pair of attributes in a folder, or each attribute with itself
     in two folders.
 
     Raises InputError if there is nothing to compare.
@@ -53,7 +67,7 @@ def overlaps(folder: Path, other: Path | None = None) -> list[Overlap]:
     found = [_compared(one, maps[one], two, others[two]) for one, two in pairs if maps[one].keys() & others[two].keys()]
     if not found:
         raise InputError(
-            f"no maps to compare in {folder}{f' and {other}' if other else ''}; make them with: motionveil saliency"
+            f"no maps to compare in {folder}{f' and {other}' if other else ''}; make them with: motionveil bench saliency"
         )
     return found
 

@@ -10,32 +10,23 @@ from typing import Any
 
 import numpy as np
 
-from motionveil import (
-    PRESETS,
-    WEIGHTS,
-    Clip,
-    DeviceImage,
-    Filler,
-    FlowEstimator,
-    Networks,
-    OptionError,
-    Preset,
-    Region,
-    RememberingNetworks,
-    Scene,
-    Selective,
-    SolidColour,
-    TemplateLibrary,
-    Where,
-    WholeFrame,
-    build_obfuscator,
-    built_in_library,
-    ops,
-)
+from motionveil import Clip, OptionError, Rectangle, Scene, TemplateLibrary, Where, imaging
+from motionveil._core.types import Region
+from motionveil.fillers import make_filler
+from motionveil.fillers.noise import MotionNoise
+from motionveil.networks.weights import WEIGHTS
+from motionveil.pipeline.manifest import plain
+from motionveil.pipeline.methods import Wanted, build_obfuscator
+from motionveil.rendering.compositor import Compositor
+from motionveil.rendering.selection import Selection
+from motionveil.selective.method import TemplateSaliency, WarpedNoise
+from motionveil.selective.templates import built_in_library, check_fingerprints
 
 from ..arrays import Float32Array, UInt8Array
 from ..datasets import base_name
 from .libraries import check_hidden
+from .presets import PRESETS, Coverage, Preset
+from .remembering import RememberingNetworks
 
 ORIGINAL = "original"
 SCENE_ALONE = "scene_alone"
@@ -50,7 +41,7 @@ PUBLISHED_ON = ("ipn", "kth", "sbu")  # the datasets of Ilic et al.
 
 
 @dataclass(eq=False)
-class Silhouette(Filler):
+class Silhouette:
     """White inside a region, black outside: what its shape and motion reveal, and nothing else."""
 
     region: Region
@@ -58,7 +49,7 @@ class Silhouette(Filler):
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[UInt8Array]:
         for opacity in self.region.stream(clips):
-            shape = np.where(ops.to_host(opacity)[..., None] >= 0.5, 255, 0).astype(np.uint8)
+            shape = np.where(opacity[..., None] >= 0.5, 255, 0).astype(np.uint8)
             yield np.repeat(shape, 3, axis=-1)
 
 
@@ -73,7 +64,7 @@ class Throughout:
         lengths: list[int] = []
         union: Float32Array | None = None
         for opacity in self.region.stream(clips):
-            highest = ops.to_host(opacity).max(0)
+            highest = opacity.max(0)
             union = highest if union is None else np.maximum(union, highest)
             lengths.append(len(opacity))
         for length in lengths:
@@ -81,22 +72,18 @@ class Throughout:
             yield np.repeat(union[None], length, 0)
 
 
-@dataclass
-class Nothing:
-    """The empty region."""
+@dataclass(frozen=True)
+class Saliency:
+    """Saliency as opacity, between the thresholds of a coverage and with its margin."""
+
+    region: TemplateSaliency
+    coverage: Coverage
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
-        return (np.zeros(clip.frames.shape[:3], np.float32) for clip in clips)
-
-
-class _Still(FlowEstimator):
-    """Reports no motion."""
-
-    def prepare(self, frame: DeviceImage) -> None:
-        return None
-
-    def between(self, source: None, target: None) -> Float32Array:
-        return np.zeros((1, 1, 2), np.float32)
+        begin, full = self.coverage.thresholds
+        for saliency in self.region.stream(clips):
+            opacity = ((saliency - begin) / (full - begin)).clip(0, 1)
+            yield np.stack([imaging.dilate(each, self.coverage.margin * min(each.shape)) for each in opacity])
 
 
 @dataclass(frozen=True)
@@ -119,7 +106,7 @@ class Obfuscation:
         """Return all settings, JSON-serialisable."""
         return {
             "preset": self.preset.as_record(),
-            "where": self.where.as_record(),
+            "where": plain(self.where),
             **{name: getattr(self, name) for name in ("silhouette", "throughout", "of") if getattr(self, name)},
         }
 
@@ -140,7 +127,7 @@ class Obfuscation:
 
         IPN uses different templates, KTH computes flow on 4x upscaled frames, and noise uses the dataset's colours.
 
-        statistics: Those of the dataset (Eq. 3), see `NoiseStatistics.as_text`; empty for those of Kinetics.
+        statistics: Those of the dataset (Eq. 3), see `statistics_of`; empty for those of Kinetics.
         """
         name, where, preset = base_name(dataset), self.where, self.preset
         if where == _KTH and name == "ipn":
@@ -170,7 +157,7 @@ class Obfuscation:
     def networks_key(self) -> str:
         """Equal for obfuscations that can share their networks."""
         preset = self.preset
-        options = preset.feature_options, preset.still_options, preset.flow_options
+        options = preset.feature_options, preset.flow_options
         return repr((preset.features, preset.flow, *(sorted(each.items()) for each in options)))
 
     def networks(self) -> RememberingNetworks:
@@ -179,12 +166,12 @@ class Obfuscation:
 
     def make(
         self,
-        networks: Networks,
-        frames: Callable[[], UInt8Array | None],
+        networks: RememberingNetworks,
         library: TemplateLibrary | None = None,
         masks: Sequence[Path] = (),
         scene: Scene | None = None,
-    ) -> Selective:
+        reread: Callable[[], Iterator[Clip]] | None = None,
+    ) -> Compositor:
         """Build the method for one source.
 
         Parts for which the library has no template of this extractor stay visible. Presets that protect people raise an
@@ -192,34 +179,40 @@ class Obfuscation:
 
         Args:
             networks: See `networks`; may be those of another obfuscation with the same `networks_key`.
-            frames: Returns the first frames of the source.
             library: Default: the built-in templates.
             masks: Masks of this source, see `selections.Selection`.
             scene: That of this source, if `needs_scene`. Without one, frames are analysed as they come.
+            reread: Reads the source a second time, for the clean plate.
 
         Raises:
             WeightsError: If weights are missing.
             TemplateError: For unknown templates.
         """
-        built_in = built_in_library()
-        library = library or built_in
+        built_in, preset = built_in_library(), self.preset
+        library, saliency = library or built_in, None
         where = replace(self.where, masks=tuple(masks)) if masks else self.where
-        extractor = networks.extractor() if where.needs_templates and not self.needs_scene else None
-        if extractor is not None and not self.preset.strict:
-            fitting = library.made_with(extractor.fingerprint)
-            hide = tuple(name for name in library.names(where.hide) if name in fitting or name not in built_in)
-            if not hide and not masks:
-                return Selective(Nothing(), SolidColour(), _Still())
-            where = replace(where, hide=hide)
-        moves = not where.whole_frame or self.preset.filler == "motion_noise"
+        wanted = Wanted.of(where, library)
+        if where.needs_templates and not self.needs_scene:
+            fitting, names = library.made_with(networks.extractor.fingerprint), library.names(where.hide)
+            hide = [name for name in names if name in fitting or name not in built_in or preset.strict]
+            templates, wanted = [(fitting if name in fitting else library)[name] for name in hide], Wanted(where)
+            check_fingerprints(templates, networks.extractor)
+            saliency = (
+                Saliency(TemplateSaliency(networks.extractor, templates, preset.coverage.combine), preset.coverage)
+                if hide
+                else None
+            )
+        filler = make_filler(preset.filler, **preset.filler_options)
         method = build_obfuscator(
-            where=where, preset=self.preset, library=library, networks=networks, extractor=extractor, frames=frames,
-            scene=scene, flow=None if moves else _Still(),
-        )  # fmt: skip
+            wanted, filler, preset.coverage.settings(), scene=scene, networks=networks.embedded, reread=reread
+        )
+        assert isinstance(method.region, Selection)
+        moves = isinstance(filler, MotionNoise) or type(filler) is WarpedNoise
+        method = Compositor(replace(method.region, saliency=saliency), filler, networks.flow if moves else None)
         if self.throughout:
-            return Selective(Throughout(method.region), method.filler, method.flow)
+            return Compositor(Throughout(method.region), method.filler, method.flow)
         if self.silhouette:
-            return Selective(WholeFrame(), Silhouette(method.region), method.flow)
+            return Compositor(Rectangle(0, 0, "100%", "100%"), Silhouette(method.region), None)
         return method
 
 
@@ -266,17 +259,13 @@ OBFUSCATIONS: dict[str, Obfuscation] = {
     # The presets (`secure` as it was with noise), and Fig. 8: the same with i.i.d. noise.
     "secure": Obfuscation(_SECURE.with_filler("motion_noise"), _PERSON),
     STAND_IN: Obfuscation(_SECURE, _PERSON),
-    "secure_calm": Obfuscation(_secure("motion_noise", statistics="kinetics"), _PERSON),
+    "skeleton": Obfuscation(_secure("skeleton"), _PERSON),
     "figure_ground": Obfuscation(PRESETS["figure_ground"], _PERSON),
-    "figure_ground_plain": Obfuscation(
-        replace(PRESETS["figure_ground"], name="figure_ground, plain").with_filler("figure_and_ground", light=False),
-        _PERSON),
-    "secure_iid": Obfuscation(_secure("iid_noise", grain=1.0, statistics="wide"), _PERSON),
+    "secure_iid": Obfuscation(_secure("iid_noise", statistics="wide"), _PERSON),
     "paper": Obfuscation(PRESETS["paper"], _KTH),
     "paper_max": Obfuscation(
         replace(PRESETS["paper"], name="paper, max", coverage=replace(PRESETS["paper"].coverage, combine="max")), _KTH),
-    "paper_iid": Obfuscation(PRESETS["paper"].with_filler("iid_noise", grain=1.0, statistics="kinetics"), _KTH),
-    "paper_fast": Obfuscation(PRESETS["paper_fast"], _KTH),
+    "paper_iid": Obfuscation(PRESETS["paper"].with_filler("iid_noise", statistics="kinetics"), _KTH),
     # What else identifies people: the background alone, with everybody cut out of all frames; the background with
     # moving outlines, with people cut out of each frame; and shape alone.
     SCENE_ALONE: Obfuscation(replace(_secure("solid"), coverage=_WIDE), _PERSON, throughout=True),

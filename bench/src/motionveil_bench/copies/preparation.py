@@ -2,14 +2,14 @@
 
 import hashlib
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any
 
-from motionveil import Encoding, Obfuscator, RememberingNetworks, TemplateLibrary, Window, first_frames, obfuscate_video
+from motionveil import Clip, Encoding, TemplateLibrary, obfuscate_video, open_source
+from motionveil.rendering.compositor import Obfuscator
 
 from ..datasets import base_name
 from ..datasets.sources import files_of, is_pattern, is_photograph, is_there
@@ -19,12 +19,12 @@ from ..records import hash_of, lock_of
 from .libraries import Libraries, read_library, spread
 from .measuring import dataset_statistics
 from .obfuscations import PUBLISHED_ON, Obfuscation, get_obfuscation
+from .remembering import RememberingNetworks
 from .selections import External, counterpart
 
 # Increase this if the same settings would produce other images, for instance with a new encoder. Older copies are then
 # replaced.
-VERSION = 12
-_MASK = "mask"  # the folder to which `motionveil bench export` writes the masks of a video
+VERSION = 13
 
 
 class Digests:
@@ -71,6 +71,11 @@ class LearnedObfuscation:
         """The digest of its file, which changes if it is trained again; empty before the training."""
         digest = sha256_of(self.checkpoint)
         return (digest,) if digest else ()
+
+
+def _clips_of(source: Path) -> Iterator[Clip]:
+    with open_source(source) as reader:
+        yield from reader
 
 
 Made = Obfuscation | LearnedObfuscation | External
@@ -132,7 +137,7 @@ class Preparation:
         measured = spread(self.sources)
         if measured not in self._statistics:
             videos = [self.root / source for source in measured if is_there(self.root, source)]
-            self._statistics[measured] = dataset_statistics(videos).as_text() if videos else ""
+            self._statistics[measured] = dataset_statistics(videos) if videos else ""
         return self._statistics[measured]
 
     def substitutes_of(self, obfuscator: str) -> dict[str, str]:
@@ -203,11 +208,11 @@ class Preparation:
         networks.about(source)
         if searched := self._template_sources(found, source):
             videos = [self.root / each for each in searched]
-            library = self.libraries.found(networks.extractor(), videos, [self.digest(each) for each in searched])
-        masks = [counterpart(Path(folder), source, inside=_MASK) for folder in found.where.masks]
+            library = self.libraries.found(networks.extractor, videos, [self.digest(each) for each in searched])
+        masks = [counterpart(Path(folder), source) for folder in found.where.masks]
         given = self.prepare(source, found.of) if found.of else self.root / source
         scene = networks.scene(given, found.where, found.preset, library) if found.needs_scene else None
-        return found.make(networks, partial(first_frames, self.root / source, Window()), library, masks, scene)
+        return found.make(networks, library, masks, scene, lambda: _clips_of(given))
 
     def inputs_of(self, obfuscation: Made, source: str = "") -> dict[str, str]:
         """Return hashes of what determines copies in addition to the settings: templates that are not built in, masks,
@@ -223,9 +228,9 @@ class Preparation:
             return self._inputs[key]
         found: dict[str, str] = {}
         if folders:
-            kind, inside = ("copies", "") if isinstance(obfuscation, External) else ("masks", _MASK)
+            kind = "copies" if isinstance(obfuscation, External) else "masks"
             sources = [source] if source else self.sources
-            files = [counterpart(Path(folder), each, inside=inside) for each in sources for folder in folders]
+            files = [counterpart(Path(folder), each) for each in sources for folder in folders]
             found[kind] = hash_of([self._digest(file) for file in files])
         if isinstance(obfuscation, Obfuscation):
             if obfuscation.of and (base := self.obfuscation(obfuscation.of)):
@@ -255,8 +260,7 @@ class Preparation:
             self.check(found.of)
         if isinstance(found, Obfuscation) and found.detects:
             networks = self.networks(obfuscator)
-            networks.extractor()
-            _ = networks.flow
+            _ = networks.extractor, networks.flow
 
     def digest(self, source: str) -> str:
         """Return the sha256 of a file, or of the names and contents of the frames of a folder or pattern."""

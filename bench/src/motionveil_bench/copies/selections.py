@@ -9,24 +9,17 @@ from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
-from motionveil import (
-    FEATURE_EXTRACTORS,
-    FLOW_ESTIMATORS,
-    InputError,
-    MotionveilError,
-    Networks,
-    OptionError,
-    Preset,
-    TemplateLibrary,
-    Where,
-    built_in_library,
-    make_filler,
-)
+from motionveil import InputError, MotionveilError, OptionError, TemplateLibrary, Where
+from motionveil.fillers import make_filler
+from motionveil.flow import FLOW_ESTIMATORS
+from motionveil.networks.features import FEATURE_EXTRACTORS
+from motionveil.selective.templates import built_in_library
 
 from ..datasets.sources import IMAGE_SUFFIXES, VIDEO_SUFFIXES, is_pattern, is_there
 from ..settings import TypedSettings, kinds_of, read_settings
 from .libraries import check_hidden
 from .obfuscations import STAND_IN, Obfuscation
+from .presets import Preset, get_preset
 
 Options = Mapping[str, bool | int | float | str]
 
@@ -70,7 +63,7 @@ def read_selective(
     """
     given = read_settings(Selection, table, where)
     try:
-        preset = Networks(given.preset).preset
+        preset = get_preset(given.preset)
         if preset.filler == STAND_IN:  # comparisons use noise, as in earlier results
             preset = preset.with_filler("motion_noise")
         changed = _changed(preset, given, table)
@@ -97,10 +90,9 @@ def _changed(preset: Preset, given: Selection, table: Mapping[str, Any]) -> Pres
     filling = {**given.fill_options, **{name: table[name] for name in ("grain", "statistics") if name in table}}
     changed = replace(preset, coverage=coverage).with_filler(given.fill or preset.filler, **filling)
     options = changed.filler_options
-    if reserved := sorted({"seed", "section", "frames"} & set(options)):
+    if reserved := sorted({"seed"} & set(options)):
         raise OptionError(f"{reserved[0]} is not an option of the filler {changed.filler} here; omit it")
-    # Checks the options. "video" stands for the statistics of each video, which are measured when it is obfuscated.
-    make_filler(changed.filler, **{key: value for key, value in options.items() if value != "video"})
+    make_filler(changed.filler, **options)  # checks them
     features, flow = given.features or preset.features, given.flow or preset.flow
     _check_options("features", FEATURE_EXTRACTORS, features, given.feature_options)
     _check_options("flow", FLOW_ESTIMATORS, flow, given.flow_options)
@@ -136,21 +128,19 @@ class External(TypedSettings):
         return {"external": Path(self.folder).name}
 
 
-def counterpart(folder: Path, source: str, *, inside: str = "") -> Path:
+def counterpart(folder: Path, source: str) -> Path:
     """Find the file in another folder that belongs to a source: same path, with any suffix of a video or image, or a
     folder of frames.
 
     The counterpart of ``boxing/a.avi`` is ``boxing/a.avi``, ``boxing/a.mp4`` or the folder ``boxing/a``; that of the
     frames ``s01s02/01/001/rgb*.png`` is the same pattern, the folder ``s01s02/01/001``, or ``s01s02/01/001.mp4``.
 
-    inside: subfolder to use if it exists, as written by `motionveil bench export`. Raises InputError if there is no
-    counterpart.
+    Raises InputError if there is no counterpart.
     """
     suffixes = VIDEO_SUFFIXES | IMAGE_SUFFIXES
     path = Path(source).parent if is_pattern(source) else Path(source)
     stem = (path.with_suffix("") if path.suffix.lower() in suffixes and not is_pattern(source) else path).as_posix()
     for candidate in (source, path.as_posix(), stem, *(f"{stem}{suffix}" for suffix in sorted(suffixes))):
         if is_there(folder, candidate):
-            found = folder / candidate
-            return found / inside if inside and (found / inside).is_dir() else found
+            return folder / candidate
     raise InputError(f"{folder} has nothing for {source}; name it {stem} with the suffix of a video")

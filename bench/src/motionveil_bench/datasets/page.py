@@ -8,22 +8,17 @@ from pathlib import Path
 
 import numpy as np
 
-from motionveil import (
-    Clip,
-    InputError,
-    Networks,
-    OutputError,
-    Window,
-    build_obfuscator,
-    default_library,
-    drawing,
-    ops,
-    probe,
-    saliency_maps,
-)
+from motionveil import Clip, InputError, Networks, OutputError, Settings, Where, Window, drawing, imaging
+from motionveil.fillers.noise import MotionNoise
+from motionveil.networks.features import PartsEncoder
+from motionveil.pipeline.methods import Wanted, build_obfuscator
+from motionveil.selective.method import saliency_maps
+from motionveil.selective.templates import default_library
+from motionveil.video import probe
 
 from ..arrays import UInt8Array
 from ..files import write_file
+from ..flow_colours import flow_colours
 from ..pages import embedded, render_page
 from ..records import Record, Split
 from .dataset import AnnotatedDataset
@@ -124,9 +119,9 @@ def draw_strips(root: Path, record: Record, networks: Networks, hide: Sequence[s
     window, count = window_of(root, record)
     moments = {round(moment) for moment in np.linspace(min(1, count - 1), count - 1, _MOMENTS)}
     strips: dict[str, list[UInt8Array]] = {name: [] for name in STRIPS}
-    with window.open(root / record.source) as reader, ops.single_threaded():
-        extractor = networks.extractor(still=reader.info.is_image)
-        method = build_obfuscator(hide=hide, preset=networks.preset, extractor=extractor, flow=networks.flow)
+    with window.open(root / record.source) as reader:
+        extractor = PartsEncoder(levels=2)
+        method = build_obfuscator(Wanted.of(Where(hide)), MotionNoise(), Settings(), networks=networks)
         templates = default_library().made_with(extractor.fingerprint).select(hide)
         frames = ((explained, index) for explained in method.explain(reader) for index in range(len(explained.filling)))
         for number, (explained, index) in enumerate(frames):
@@ -164,4 +159,4 @@ def _flow(clip: Clip, index: int) -> UInt8Array:
     if flow is None:
         return np.full((height, width, 3), 255, np.uint8)
     # Colours saturate at a motion of 2% of the height per frame.
-    return drawing.flow_colours(ops.resize_flow(ops.to_host(flow), (height, width)), largest=max(0.5, 0.02 * height))
+    return flow_colours(imaging.resize_flow(flow, (height, width)), largest=max(0.5, 0.02 * height))

@@ -10,7 +10,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from motionveil import Clip, Encoding, InputError, OptionError, VideoInfo, VideoWriter
+from motionveil import Clip, Encoding, InputError, OptionError, VideoWriter
+from motionveil._core.types import VideoInfo
 
 from ..arrays import Float32Array, UInt8Array
 from ..files import replacing

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
+import cv2
 import msgspec
 import numpy as np
 import torch
@@ -16,7 +17,7 @@ from msgspec import Meta
 from safetensors import safe_open
 from safetensors.torch import save
 
-from motionveil import Clip, OptionError, WeightsError, ops
+from motionveil import Clip, OptionError, WeightsError, imaging
 
 from ..arrays import UInt8Array
 from ..files import sha256_of, write_file
@@ -91,19 +92,19 @@ class LearnedObfuscator:
         """Return the obfuscated clips, in host memory. The first frame is its own previous frame."""
         previous: torch.Tensor | None = None
         num_frames = 0
-        enlarging: ops.Interpolation = "nearest" if self.degradation.in_blocks else "linear"
+        enlarging = cv2.INTER_NEAREST_EXACT if self.degradation.in_blocks else cv2.INTER_LINEAR
         for clip in clips:
             made = []
             # One frame at a time: batched arithmetic may round differently, and results must not depend on how a video
             # is divided into clips.
-            for frame in ops.to_host(clip.frames):
+            for frame in np.asarray(clip.frames):
                 small = self._resized(frame)
                 if previous is None or previous.shape != small.shape:
                     previous = small
-                made.append(ops.resample_image(self._degraded(small, previous), frame.shape[:2], enlarging))
+                made.append(cv2.resize(self._degraded(small, previous), frame.shape[1::-1], interpolation=enlarging))
                 previous = small
                 num_frames += 1
-            yield replace(clip, frames=ops.stack(made), flow_to_previous=None, opacity=None)
+            yield replace(clip, frames=imaging.stack(made), flow_to_previous=None, opacity=None)
         if num_frames == 1 and self.degradation.needs_previous:
             warnings.warn(f"{self.method} compares frames: a single image becomes plain grey", stacklevel=2)
 
@@ -112,7 +113,7 @@ class LearnedObfuscator:
         size = size_for(frame.shape[:2], self.size, self.fit)
         if frame.shape[:2] != size:
             smaller = size[0] <= frame.shape[0] and size[1] <= frame.shape[1]
-            frame = ops.resample_image(frame, size, "area" if smaller else "linear")
+            frame = cv2.resize(frame, size[::-1], interpolation=cv2.INTER_AREA if smaller else cv2.INTER_LINEAR)
         tensor = torch.from_numpy(np.ascontiguousarray(frame)).to(self.device)
         return tensor.permute(2, 0, 1)[None, :, None].float() / 255
 
@@ -226,7 +227,7 @@ def load_learned(path: str | Path, *, method: str | None = None, device: str = "
         ) from error
     if method is not None and description.method != method:
         found = description.method
-        raise WeightsError(f"{path} holds the method {found}, not {method}; choose `method` {found}")
+        raise WeightsError(f"{path} holds the method {found}, not {method}")
     return LearnedObfuscator(
         degradation, method=description.method, size=description.size, fit=description.fit, about=description.about,
         device=device, sha256=sha256_of(path),

@@ -8,7 +8,8 @@ from pathlib import Path
 
 from torch import nn
 
-from motionveil import WEIGHTS, OptionError, WeightsError, find_weights
+from motionveil import OptionError, WeightsError
+from motionveil.networks.weights import WEIGHTS, find_weights
 
 from .clip_networks import E2S, c3d, channelwise, resnet3d, slowfast_r50, time_then_space, x3d
 from .frame_networks import (

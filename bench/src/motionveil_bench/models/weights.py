@@ -9,7 +9,8 @@ from pathlib import Path
 import torch
 from torch import Tensor, nn
 
-from motionveil import WeightsError, read_checkpoint
+from motionveil import WeightsError
+from motionveil.networks.engine import read_checkpoint
 
 from .network import Network
 from .tensorflow_checkpoint import find_table, read_tensorflow

@@ -10,7 +10,9 @@ from typing import Annotated, Any, TypeVar
 
 from msgspec import Meta
 
-from motionveil import FEATURE_EXTRACTORS, FLOW_ESTIMATORS, OptionError, TemplateLibrary
+from motionveil import OptionError, TemplateLibrary
+from motionveil.flow import FLOW_ESTIMATORS
+from motionveil.networks.features import FEATURE_EXTRACTORS
 
 from ..adversarial.settings import Learning
 from ..clips.frames import FrameStore

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from motionveil import FEATURE_EXTRACTORS
+from motionveil.networks.features import FEATURE_EXTRACTORS
 
 from ..datasets import AnnotatedDataset
 from ..models import get_network

@@ -15,10 +15,11 @@ import numpy as np
 import torch
 from filelock import Timeout
 
-from motionveil import STATISTICS, DependencyError, Networks, OptionError, Preset
+from motionveil import DependencyError, OptionError
 
 from ..copies.obfuscations import ORIGINAL
 from ..copies.preparation import VERSION as COPIES
+from ..copies.presets import Preset, get_preset
 from ..copies.selections import read_selective, selective_table
 from ..datasets import get_dataset
 from ..evaluation import f_lambda
@@ -28,7 +29,7 @@ from .evaluator import Evaluator
 from .experiment import Experiment, TrainingRun
 from .running import Places, Step
 
-VERSION = 1  # bump this when a change affects proposals or results
+VERSION = 2  # bump this when a change affects proposals or results
 FOUND = "searched"
 HIDEABLE = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg", "other_person")
 RANGES: Mapping[str, tuple[float, float, float]] = {
@@ -37,7 +38,7 @@ RANGES: Mapping[str, tuple[float, float, float]] = {
     "width": (0.05, 0.4, 0.01),
     "margin": (0.0, 0.05, 0.005),
     "hold": (0.0, 2.0, 0.25),
-    "grain": (1.0, 12.0, 0.5),  # pixels
+    "grain": (4.0, 12.0, 0.5),  # pixels
 }
 
 
@@ -51,7 +52,6 @@ def start_parameters(preset: Preset) -> dict[str, Any]:
         "margin": coverage.margin,
         "hold": coverage.hold,
         "grain": filling.get("grain", 6.0),  # the automatic grain is 6 at a short side of 240
-        "statistics": filling.get("statistics", "wide"),
     }
     for name, (least, greatest, _) in RANGES.items():
         if not least <= found[name] <= greatest:
@@ -59,8 +59,6 @@ def start_parameters(preset: Preset) -> dict[str, Any]:
                 f"start of [search] is {preset.name}, whose {name} of {found[name]:g} lies outside what is searched, "
                 f"{least:g} to {greatest:g}; choose secure"
             )
-    if found["statistics"] not in STATISTICS:
-        raise OptionError(f"start of [search] is {preset.name}, whose noise has other statistics; choose secure")
     return found
 
 
@@ -76,7 +74,6 @@ def table_of(parameters: Mapping[str, Any], preset: str) -> dict[str, Any] | Non
         "hide": hide,
         "opacity": [value["begin"], round(value["begin"] + value["width"], 6)],
         **{name: value[name] for name in ("margin", "hold", "grain")},
-        "statistics": parameters["statistics"],
     }
 
 
@@ -145,7 +142,7 @@ class Search:
         if threads:
             torch.set_num_threads(threads)
         self.experiment, self.places, self.settings = experiment, places, experiment.search
-        self._start = start_parameters(Networks(self.settings.start).preset)
+        self._start = start_parameters(get_preset(self.settings.start))
         try:
             import optuna
         except ImportError as error:
@@ -240,7 +237,6 @@ class Search:
         trial = study.ask({
             **{f"hide_{name}": distributions.CategoricalDistribution([True, False]) for name in HIDEABLE},
             **{name: distributions.FloatDistribution(*limits[:2], step=limits[2]) for name, limits in RANGES.items()},
-            "statistics": distributions.CategoricalDistribution(list(STATISTICS)),
         })  # fmt: skip
         # The first trial is the unchanged preset, whose grain depends on the frame size.
         start = self.settings.start

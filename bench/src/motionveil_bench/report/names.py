@@ -4,9 +4,8 @@ import tomllib
 from collections.abc import Iterable
 from typing import Any, Literal
 
-from motionveil import PRESETS
-
 from ..copies.obfuscations import GAIT, ORIGINAL, PERSON_REMOVED, SCENE_ALONE, SILHOUETTE, STAND_IN, TEMPLATE
+from ..copies.presets import PRESETS
 from ..settings import ASSETS
 
 Role = Literal["original", "baseline", "learned", "ours", "reference"]

@@ -5,18 +5,22 @@ are just as sensitive.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 
 import cv2
 import numpy as np
 
 import motionveil as mv
-from motionveil import drawing, ops
+from motionveil import drawing, imaging
+from motionveil.flow.motion import DISFlow, FlowEstimator
+from motionveil.networks.features import FeatureExtractor, PartsEncoder
+from motionveil.selective.method import saliency_maps
+from motionveil.selective.templates import Template, built_in_library, default_library
 
 from ..arrays import Float32Array, UInt8Array
 from ..copies.libraries import with_found
 from ..copies.obfuscations import OBFUSCATIONS, ORIGINAL, get_obfuscation
+from ..flow_colours import flow_colours
 from ..learned import load_learned
 from .names import obfuscator_name, obfuscator_order, titled
 from .writing import Sheet
@@ -54,18 +58,18 @@ def video_sheets(
         if name in files:
             stream = load_learned(files[name]).stream(iter(clips))
         elif made := get_obfuscation(name, substitutes, dataset=dataset) if name in OBFUSCATIONS else None:
-            networks, library = made.networks(), mv.built_in_library()
+            networks, library = made.networks(), built_in_library()
             if made.detects and made.preset.features != "parts":
-                library = with_found(library, networks.extractor(), list(original[:: max(1, num_frames // 6)]))
-            stream = made.make(networks, partial(mv.first_frames, source, mv.Window()), library).stream(iter(clips))
+                library = with_found(library, networks.extractor, list(original[:: max(1, num_frames // 6)]))
+            stream = made.make(networks, library).stream(iter(clips))
         else:
             continue
-        videos[name] = np.concatenate([ops.to_host(clip.frames) for clip in stream])
-    extractor = mv.PartsEncoder(short_side=384, levels=3)
-    templates = mv.default_library().made_with(extractor.fingerprint).select("attributes")
+        videos[name] = np.concatenate([np.asarray(clip.frames) for clip in stream])
+    extractor = PartsEncoder(short_side=384, levels=3)
+    templates = default_library().made_with(extractor.fingerprint).select("attributes")
     return [
         obfuscation_sheet(videos),
-        *([flow_sheet(videos, mv.DISFlow())] if len(original) > 1 else []),
+        *([flow_sheet(videos, DISFlow())] if len(original) > 1 else []),
         saliency_sheet(original[[0, -1]], extractor, templates),
     ]
 
@@ -77,27 +81,25 @@ def _beginning(source: str | Path, num_frames: int, height: int) -> list[mv.Clip
             kept = clip.frames[: num_frames - sum(map(len, clips))]
             scale = min(1.0, height / kept.shape[1])
             size = (max(1, round(kept.shape[1] * scale)), max(1, round(kept.shape[2] * scale)))
-            frames = np.stack([ops.to_host(ops.resize_image(frame, size)) for frame in kept])
+            frames = np.stack([imaging.resize_image(frame, size) for frame in kept])
             clips.append(mv.Clip(frames, clip.start, clip.pts[: len(kept)]))
             if sum(map(len, clips)) >= num_frames:
                 break
     return clips
 
 
-def saliency_sheet(
-    frames: Iterable[UInt8Array], extractor: mv.FeatureExtractor, templates: Sequence[mv.Template]
-) -> Sheet:
+def saliency_sheet(frames: Iterable[UInt8Array], extractor: FeatureExtractor, templates: Sequence[Template]) -> Sheet:
     """Fig. 4 of Ilic et al. (CVPR 2024): each frame (H, W, 3) with its saliency for each template."""
     rows = []
     for frame in frames:
         tiles = [("input", frame)]
-        for template, saliency in zip(templates, mv.saliency_maps(frame, templates, extractor), strict=True):
+        for template, saliency in zip(templates, saliency_maps(frame, templates, extractor), strict=True):
             tiles.append((template.name, drawing.overlay(frame, saliency)))
         rows += [("", tiles[start : start + 5]) for start in range(0, len(tiles), 5)]
     return Sheet("figure_4", *titled("figure_4"), drawing.contact_sheet(rows, height=_HEIGHT))
 
 
-def flow_sheet(videos: Videos, estimator: mv.FlowEstimator) -> Sheet:
+def flow_sheet(videos: Videos, estimator: FlowEstimator) -> Sheet:
     """Fig. 6: for each video a frame, its flow to the previous frame, and a detail of that.
 
     The original determines the frame and the detail, those with the most motion, and the scale of all flows.
@@ -106,7 +108,7 @@ def flow_sheet(videos: Videos, estimator: mv.FlowEstimator) -> Sheet:
     height, width = first.shape[1:3]
 
     def flow_at(video: UInt8Array, index: int) -> Float32Array:
-        return ops.resize_flow(ops.to_host(estimator(video[index], video[index - 1])), (height, width))
+        return imaging.resize_flow(estimator(video[index], video[index - 1]), (height, width))
 
     places = {round(place) for place in np.linspace(1, len(first) - 1, 12)}
     speeds = {place: np.hypot(*np.moveaxis(flow_at(first, place), -1, 0)) for place in sorted(places)}
@@ -119,7 +121,7 @@ def flow_sheet(videos: Videos, estimator: mv.FlowEstimator) -> Sheet:
     top, left = np.unravel_index(motion.argmax(), motion.shape)
     shown = []
     for name, video in videos.items():
-        colours = drawing.flow_colours(flow_at(video, index), largest=largest)
+        colours = flow_colours(flow_at(video, index), largest=largest)
         detail = colours[top : top + rows, left : left + columns].repeat(_ZOOM, 0).repeat(_ZOOM, 1)
         shown.append([(_title(name), video[index]), ("flow", colours), ("detail", detail)])
     return Sheet("figure_6", *titled("figure_6", largest=largest), _side_by_side(shown))

@@ -19,7 +19,6 @@ from typing import Any
 
 import numpy as np
 
-from ... import ops
 from ..._core.atomic_files import remove, temporary_path
 from ..._core.concurrency import thread_limit
 from ..._core.errors import OptionError, WeightsError
@@ -79,7 +78,7 @@ class OpenVINONetwork:
 
     def __call__(self, *inputs: Any) -> tuple[Float32Array, ...]:
         """Run on arrays (T, ...), one item at a time. Returns float32 arrays."""
-        arrays = [np.ascontiguousarray(ops.to_host(array)) for array in inputs]
+        arrays = [np.ascontiguousarray(np.asarray(array)) for array in inputs]
         shapes = [() if self._is_dynamic else array.shape[1:] for array in arrays]
         with self._lock:
             compiled = self._compile(tuple(zip(shapes, (str(array.dtype) for array in arrays), strict=True)))

@@ -7,7 +7,6 @@ from typing import Any
 import numpy as np
 import torch
 
-from ... import ops
 from ..._core.types import Float32Array
 from . import ModuleSource, Shapes
 
@@ -36,7 +35,7 @@ class TorchNetwork:
         """Run on arrays (T, ...). Returns float32 arrays."""
         with self._lock:
             module = self._module(tuple(tuple(array.shape[1:]) for array in inputs))
-        tensors = [torch.tensor(np.ascontiguousarray(ops.to_host(array)), device=self.device) for array in inputs]
+        tensors = [torch.tensor(np.ascontiguousarray(np.asarray(array)), device=self.device) for array in inputs]
         is_lower = self._type != torch.float32
         with torch.inference_mode(), torch.autocast(self.device, self._type if is_lower else None, enabled=is_lower):
             found = module(*tensors)

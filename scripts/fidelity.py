@@ -1,0 +1,178 @@
+"""Whether results are true to their originals: ``python -m benchmarks.fidelity --data DIR -o DIR [CLIP …]``.
+
+DIR/judge/fidelity has, for five frames of each clip in its clips.txt, a mask of each person (0 nobody, 255 doubtful),
+and the boxes of people and objects. Each clip is analysed, and rendered with default settings.
+
+* People exposed: less than 90 % of their mask is covered.
+* Scene changed: pixels that differ by more than 20 levels, and lie more than 3 % of the short side away from people.
+* With ``--detector``: people and objects that DETR finds again in the result, and people that it finds there alone.
+
+Scenes and results that are in the output folder already are used again.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator
+from fractions import Fraction
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import cv2
+import numpy as np
+
+import motionveil
+from motionveil._core.types import UInt8Array
+from motionveil.fillers.baselines import SolidColour
+from motionveil.networks.boxes import box_iou
+from motionveil.pipeline.methods import Wanted, build_obfuscator
+
+NEAR, VISIBLE, SURE, DOUBTFUL = 0.03, 20, 0.85, 0.4
+WORN = ("backpack", "handbag", "tie")  # these identify people, and should go
+Boxes = list[dict[str, Any]]  # label, score and box of each
+
+
+class Reference(NamedTuple):
+    """What is in a frame. labels: (H, W)."""
+
+    labels: UInt8Array
+    boxes: Boxes
+
+    def people(self) -> Iterator[np.ndarray]:
+        """The masks of those who are large enough to be judged, without their outermost pixels."""
+        for number in set(np.unique(self.labels).tolist()) - {0, 255}:
+            person = cv2.erode((self.labels == number).astype(np.uint8), np.ones((3, 3), np.uint8)) > 0
+            if person.sum() >= 50:
+                yield person
+
+    def scene(self) -> np.ndarray:
+        """The mask of what is away from people."""
+        near = (self.labels > 0).astype(np.uint8)
+        for each in self.boxes:
+            if each["label"] == "person" and each["score"] < SURE:
+                left, top, right, bottom = map(int, each["box"])
+                cv2.rectangle(near, (left, top), (right, bottom), 1, -1)
+        return np.asarray(cv2.distanceTransform(1 - near, cv2.DIST_L2, 3) > NEAR * min(self.labels.shape))
+
+
+def clips_in(data: Path, names: Collection[str] = ()) -> list[Path]:
+    """The labelled clips; only those with these stems, if any are given."""
+    clips = [data / line for line in (data / "judge" / "fidelity" / "clips.txt").read_text("utf-8").split()]
+    return [clip for clip in clips if not names or clip.stem in names]
+
+
+def references_of(data: Path, clip: Path) -> dict[int, Reference]:
+    """The labels of a clip, by frame."""
+    folder = data / "judge" / "fidelity" / clip.stem
+    boxes = json.loads((folder / "boxes.json").read_text("utf-8"))
+    labels = {index: np.asarray(cv2.imread(str(folder / f"{index}.png"), 0), np.uint8) for index in boxes}
+    return {int(index): Reference(labels[index], boxes[index]) for index in boxes}
+
+
+def frames_at(video: Path, indices: Collection[int]) -> dict[int, UInt8Array]:
+    """Frames (H, W, 3) RGB by their numbers, from a reader that is not motionveil's."""
+    capture, frames = cv2.VideoCapture(str(video)), {}
+    for index in range(max(indices) + 1):
+        if capture.grab() and index in indices:
+            frames[index] = np.ascontiguousarray(capture.retrieve()[1][..., ::-1], np.uint8)
+    return frames
+
+
+def load_detector(name: str) -> Callable[[UInt8Array], Boxes]:
+    """DETR at a short side of 480 pixels, as for the references."""
+    import torch
+
+    from motionveil.networks.hub_detector import FILES, folder_of
+    from motionveil.networks.object_detector import load_model
+
+    model = load_model(folder_of(name, "detector", FILES)).eval()
+
+    def detect(frame: UInt8Array) -> Boxes:
+        height, width = frame.shape[:2]
+        scale = min(480 / min(height, width), 860 / max(height, width))
+        pixels = torch.tensor((frame / 255 - (0.485, 0.456, 0.406)) / (0.229, 0.224, 0.225)).float().permute(2, 0, 1)
+        size = round(height * scale), round(width * scale)
+        with torch.inference_mode():
+            output = model(torch.nn.functional.interpolate(pixels[None], size, mode="bilinear", antialias=True))
+        scores, labels = output.logits[0].softmax(-1)[:, :-1].max(-1)
+        centres, sides = output.pred_boxes[0].split(2, -1)
+        boxes = torch.cat([centres - sides / 2, centres + sides / 2], -1) * torch.tensor([width, height] * 2)
+        found = zip(scores.tolist(), labels.tolist(), boxes.tolist(), strict=True)
+        return [{"label": model.config.id2label[n], "score": s, "box": box} for s, n, box in found if s > DOUBTFUL]
+
+    return detect
+
+
+def count(counts: Counter[str], name: str, value: Any) -> None:
+    counts.update({name: value, f"of {name}": 1})
+
+
+def judge_boxes(counts: Counter[str], expected: Boxes, found: Boxes) -> None:
+    def is_among(each: dict[str, Any], others: Boxes) -> bool:
+        boxes = np.array([other["box"] for other in others if other["label"] == each["label"]], np.float32)
+        return bool(box_iou(np.array(each["box"], np.float32), boxes.reshape(-1, 4)).max(initial=0) > 0.5)
+
+    for each in expected:
+        if each["score"] >= SURE and each["label"] not in WORN:
+            count(counts, f"{'people' if each['label'] == 'person' else 'objects'} found again", is_among(each, found))
+    for each in found:
+        if each["label"] == "person" and each["score"] >= SURE:
+            count(counts, "people invented", not is_among(each, expected))
+
+
+def cover_at(index: int, scene: motionveil.Scene, hide: str) -> np.ndarray:
+    """The mask (H, W) of what is covered in the frame of this number."""
+    time = next(each.times[index - each.index - 1] for each in scene.keyframes() if each.index >= index)
+    frame = np.zeros((1, scene.description.height, scene.description.width, 3), np.uint8)
+    method = build_obfuscator(Wanted.of(motionveil.Where(hide)), SolidColour(), motionveil.Settings(), scene=scene)
+    return np.asarray(next(method.region.stream([motionveil.Clip(frame, index, (Fraction(time),))]))[0]) > 0
+
+
+def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Networks, detect: Any) -> Counter[str]:
+    references, counts = references_of(options.data, clip), Counter[str]()
+    file, result = options.output / f"{clip.stem}.scene", options.output / "default" / f"{clip.stem}.mp4"
+    with motionveil.Scene.open(file) if file.exists() else motionveil.analyse(clip, file, networks=networks) as scene:
+        for index, reference in references.items():
+            is_covered = cover_at(index, scene, "person")
+            for person in reference.people():
+                count(counts, "people exposed", int(is_covered[person].mean() < 0.9))
+        if options.cover_only:
+            return counts
+        if not result.exists():
+            motionveil.obfuscate_video(clip, result, scene=scene)
+    originals, results = frames_at(clip, references), frames_at(result, references)
+    for index, reference in references.items():
+        changed = cv2.absdiff(cv2.blur(originals[index], (3, 3)), cv2.blur(results[index], (3, 3))).max(2) > VISIBLE
+        if (background := reference.scene()).mean() > 0.05:
+            count(counts, "scene changed", changed[background].mean())
+        if detect:
+            judge_boxes(counts, reference.boxes, detect(results[index]))
+    return counts
+
+
+def line(name: str, counts: Counter[str]) -> str:
+    names = [key[3:] for key in sorted(counts) if key.startswith("of ")]
+    shares = (f"{key} {100 * counts[key] / counts['of ' + key]:.1f} % of {counts['of ' + key]}" for key in names)
+    return f"{name[:21]:22}{'; '.join(shares)}"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("clips", nargs="*", help="names without their extensions; default: all")
+    parser.add_argument("--data", type=Path, required=True)
+    parser.add_argument("-o", "--output", type=Path, required=True)
+    parser.add_argument("--detector", nargs="?", const="facebook/detr-resnet-50")
+    parser.add_argument("--cover-only", action="store_true", help="do not render; count the exposed people only")
+    options, networks, total = parser.parse_args(), motionveil.Networks(), Counter[str]()
+    detect = options.detector and load_detector(options.detector)
+    for clip in clips_in(options.data, options.clips):
+        counts = judge_clip(clip, options, networks, detect)
+        print(line(clip.stem, counts), flush=True)
+        total.update(counts)
+    print(line("all", total))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,1 +1,0 @@
-"""Complete obfuscation methods, and the settings that build them."""

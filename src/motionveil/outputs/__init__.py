@@ -1,1 +1,0 @@
-"""Output paths, and files beside the output: previews, run manifests, and the ledger of a batch."""

@@ -1,0 +1,128 @@
+"""Puts the method together: what is found, what is selected, and what fills it."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from math import ceil
+from typing import Any
+
+import numpy as np
+
+from .._core.errors import OptionError
+from .._core.types import BODY_PARTS, Clip, Filler, VideoInfo
+from ..fillers import make_filler
+from ..fillers.baselines import SolidColour
+from ..fillers.stand_in import StandIn
+from ..flow import DISFlow
+from ..rendering.compositor import Compositor
+from ..rendering.selection import Selection, Where
+from ..scene.scene import OBJECT, PERSON
+from ..scene.storage import Scene
+from ..selective.templates import Template, TemplateLibrary, default_library
+from ..settings import Settings
+from .networks import Networks
+
+
+def where_in(scene: Scene | None, **given: Any) -> Where:
+    """What to hide: the attributes of `Where` that are given and not None, and else the choices in a scene."""
+    chosen = {} if scene is None else scene.choices
+    chosen = {name: tuple(chosen[name]) for name in ("hide", "keep_people", "only_people") if name in chosen}
+    given = {name: value for name, value in given.items() if value is not None}
+    if given.keys() & {"keep", "keep_people", "only_people"}:
+        chosen |= {"keep_people": (), "only_people": ()}
+    return Where(**chosen | given)
+
+
+@dataclass(frozen=True)
+class Wanted:
+    """What must be found for a `Where`: parts of people, and the matches of templates."""
+
+    where: Where
+    parts: Sequence[str] = ()
+    things: Sequence[Template] = ()
+
+    @classmethod
+    def of(cls, where: Where, library: TemplateLibrary | None = None) -> Wanted:
+        """Resolve the names in `where`. Raises TemplateError for an unknown one."""
+        if not where.needs_templates:
+            return cls(where)
+        library = library or default_library()
+        names, latest = library.names(where.hide), {template.name: template for template in library}
+        return cls(
+            where,
+            [name for name in names if name in BODY_PARTS],
+            [latest[name] for name in names if name not in BODY_PARTS],
+        )
+
+    @property
+    def labels(self) -> dict[str, str]:
+        """The labels that a scene must hold, each with the digest of its template, if it has one."""
+        people = {PERSON: ""} if self.parts or self.where.keeps_people else {}
+        objects = {OBJECT + name: "" for name in self.where.objects if not self.where.whole_frame}
+        return people | {each.name: _digest(each) for each in self.things} | objects
+
+    def missing_in(self, scene: Scene | None) -> list[str]:
+        """The labels that a scene lacks, or has from another template of the same name."""
+        known = {} if scene is None else scene.description.labels
+        return [label for label, digest in self.labels.items() if known.get(label) != digest]
+
+
+def _digest(template: Template) -> str:
+    return hashlib.sha256(np.append(template.vector, template.span).astype("<f4").tobytes()).hexdigest()[:16]
+
+
+def filler_for(settings: Settings, where: Where, scene: Scene | None, seed: int | None = None) -> Filler:
+    """The filler of settings, or the one chosen in a scene. Without a background to stand in, noise is the default."""
+    chosen = {} if scene is None else scene.choices
+    name = (
+        settings.filler
+        or chosen.get("filler")
+        or ("motion_noise" if where.whole_frame or where.inverse else "stand_in")
+    )
+    still = {"expressions": False} if name == "stand_in" and chosen.get("expressions") is False else {}
+    return make_filler(name, seed=seed, **{**still, **settings.filler_options})
+
+
+def build_obfuscator(
+    wanted: Wanted,
+    filler: Filler,
+    settings: Settings,
+    *,
+    scene: Scene | None = None,
+    networks: Networks | None = None,
+    info: VideoInfo | None = None,
+    is_whole: bool = True,
+    reread: Callable[[], Iterator[Clip]] | None = None,
+) -> Compositor:
+    """Build the method. What a scene lacks is found by networks as the frames come, about a second ahead.
+
+    info: properties of the source. is_whole, reread: see `Selection`.
+
+    Raises:
+        MotionveilError: If a network cannot be used, or people are chosen by numbers that the scene does not have.
+    """
+    where, missing, live = wanted.where, wanted.missing_in(scene), None
+    numbers = {*where.keep_people, *where.only_people}
+    if numbers and PERSON in missing:
+        raise OptionError("people have numbers only in files and scenes; choose them by a point, or record the video")
+    if scene is not None and (absent := sorted(numbers - scene.tracks.keys())):
+        raise OptionError(f"there is no person {absent[0]} in this video; see who is there with: motionveil people")
+    if missing:
+        analyser = (networks or Networks()).analyser(missing, wanted.things, settings)
+        live = replace(analyser, wraps=info is not None and info.is_spherical).live
+    on_ground = getattr(filler, "draws_ground", False)
+    selection = Selection(
+        where,
+        scene,
+        live,
+        labels=[*wanted.parts, *(label for label in wanted.labels if label != PERSON)],
+        margin=0.0 if on_ground else settings.margin,
+        on_ground=on_ground,
+        reread=reread if isinstance(filler, StandIn) else None,
+        skip=0 if info is None else ceil(info.start * info.frame_rate),
+        whole=is_whole,
+    )
+    has_flow = bool(wanted.labels) and isinstance(filler, StandIn | SolidColour)
+    return Compositor(selection, filler, None if has_flow else DISFlow())

@@ -1,0 +1,132 @@
+"""From keyframes to every frame: where each detection is between them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from .._core.types import BODY_PARTS, Float32Array, Silhouette
+from .keypoints import BODY
+from .motion import displacements, grown, moved, source_points
+from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, cropped, shared_cells
+from .storage import Scene
+
+_HAND, _ARM = (1 + BODY_PARTS.index(name) for name in ("hand", "arm"))
+
+
+@dataclass(frozen=True, eq=False)
+class Subject:
+    """A person or a thing in one frame, as the keyframes before and after it predict it.
+
+    Attributes:
+        views: One or two detections, moved into this frame; the first is that of the nearer keyframe.
+        weights: Their shares, by distance in time. The sum is below 1 if one of the keyframes lacks the subject.
+    """
+
+    views: Sequence[Detection]
+    weights: Sequence[float]
+
+    @property
+    def box(self) -> Box:
+        lefts, tops, rights, bottoms = zip(*(view.box for view in self.views), strict=True)
+        return min(lefts), min(tops), max(rights), max(bottoms)
+
+    def silhouette(self, grid: tuple[int, int], parts: Collection[int]) -> Silhouette | None:
+        """The shape of these parts, between its views; None if nothing is to be drawn."""
+        box = grown(self.box, 2, grid)
+        if box is None or sum(self.weights) < 0.5:
+            return None
+        table = np.array([value * (value in parts) for value in range(FRINGE + 1)], np.uint8)
+        cells = [table[view.within(box)] for view in self.views]
+        shares = np.tensordot(np.array(self.weights, np.float32) / np.float32(sum(self.weights)), np.sign(cells), 1)
+        if shares.max() <= 0.5:
+            return None
+        values, keypoints = np.where(cells[0], cells[0], cells[-1]), self.keypoints(parts)
+        known = [
+            (view.head, weight) for view, weight in zip(self.views, self.weights, strict=True) if view.head is not None
+        ]
+        has_head = sum(weight for _, weight in known) >= 0.5 and not set(HEAD).isdisjoint(parts)
+        head = np.average([head for head, _ in known], 0, [weight for _, weight in known]) if has_head else None
+        return Silhouette(self.views[0].number, box, grid, shares, values, keypoints, head)
+
+    def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
+        """Those of these parts. What only one view has loses confidence with the distance from it."""
+        pairs = zip(self.views, self.weights, strict=True)
+        known = [
+            (view.keypoints, weight * (view.keypoints[:, 2:3] > 0))
+            for view, weight in pairs
+            if view.keypoints is not None
+        ]
+        if not known:
+            return None
+        shares = np.sum([weights for _, weights in known], 0)
+        keypoints = np.sum([points * weights for points, weights in known], 0) / (shares + 1e-9)
+        keypoints[:, 2:3] *= shares
+        keypoints[BODY] *= _ARM in parts
+        keypoints[BODY.stop :] *= _HAND in parts
+        return np.asarray(keypoints, np.float32) if keypoints.any() else None
+
+
+@dataclass(frozen=True, eq=False)
+class SceneFrame:
+    """What a scene says about one frame. time: in seconds. flow: see `Keyframe.flows`; None if a shot begins."""
+
+    time: float
+    grid: tuple[int, int]
+    flow: Float32Array | None
+    subjects: Sequence[Subject]
+
+
+def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:
+    """Yield every frame from the first of these keyframes to the last."""
+    before = None
+    for keyframe in keyframes:
+        if before is not None and keyframe.flows is not None and len(keyframe.times) > 1:
+            flows = [*zip(*displacements(keyframe.flows), strict=True)][1:-1]
+            for index, (to_before, to_next) in enumerate(flows):
+                share = (index + 1) / len(keyframe.times)
+                sides = [(before, to_before, 1 - share), (keyframe, to_next, share)]
+                yield SceneFrame(keyframe.times[index], keyframe.grid, keyframe.flows[index], _between(sides))
+        subjects = [Subject([each], [1.0]) for each in keyframe.detections]
+        yield SceneFrame(keyframe.time, keyframe.grid, None if keyframe.flows is None else keyframe.flows[-1], subjects)
+        before = keyframe
+
+
+def frame_at(scene: Scene, time: float) -> SceneFrame:
+    """The last frame at or before a time in seconds, or the first of all."""
+    frames = scene_frames(scene.keyframes(time))
+    found = next(frames)
+    for frame in frames:
+        if frame.time > time:
+            break
+        found = frame
+    return found
+
+
+def _between(sides: Sequence[tuple[Keyframe, Float32Array, float]]) -> list[Subject]:
+    """The subjects in a frame, given both keyframes with the flow to them and their weights."""
+    views = defaultdict[int, list[tuple[Detection, float]]](list)
+    for keyframe, flow, weight in sorted(sides, key=lambda side: -side[2]):
+        points = source_points(flow, keyframe.grid) if keyframe.detections else flow
+        reach = int(np.abs(flow).max() * keyframe.grid[0] / len(flow)) + 2
+        for each in keyframe.detections:
+            box = grown(each.box, reach, keyframe.grid)
+            there = cropped(moved(each, points, box), box, each.score) if box and each.label != AREA else None
+            view = replace(each, left=there.left, top=there.top, cells=there.cells) if there else each
+            views[each.track].append((view, weight))
+    return [subject for pairs in views.values() for subject in _aligned(Subject(*zip(*pairs, strict=True)))]
+
+
+def _aligned(subject: Subject) -> list[Subject]:
+    """Flow fails for whatever is small and fast. If two views hardly overlap, the subject is between them."""
+    if len(subject.views) == 1:
+        return [subject]
+    (one, two), (_, share) = subject.views, subject.weights
+    if 2 * shared_cells(one, two) >= min(np.count_nonzero(one.cells), np.count_nonzero(two.cells)):
+        return [subject]
+    step = np.subtract(two.box, one.box).reshape(2, 2).mean(0)
+    between = Subject([one.shifted(*(share * step)), two.shifted(*((share - 1) * step))], subject.weights)
+    return [between, replace(subject, weights=(0.0, 0.0))]
