@@ -1,4 +1,4 @@
-"""Whether results are true to their originals: ``python -m benchmarks.fidelity --data DIR -o DIR [CLIP …]``.
+"""Whether results are true to their originals: ``python -m scripts.fidelity --data DIR -o DIR [CLIP …]``.
 
 DIR/judge/fidelity has, for five frames of each clip in its clips.txt, a mask of each person (0 nobody, 255 doubtful),
 and the boxes of people and objects. Each clip is analysed, and rendered with default settings.

@@ -1,4 +1,4 @@
-"""Whether heads are covered: ``python -m benchmarks.heads --data DIR [--scenes DIR] [--heads FILE]``.
+"""Whether heads are covered: ``python -m scripts.heads --data DIR [--scenes DIR] [--heads FILE]``.
 
 The heads of DIR/heads.json were drawn by hand; tests/golden/heads.json has more. A head is covered if 98 % of the
 ellipse in its box is. Clips without a scene in the folder of `fidelity` are analysed for a second around each frame.

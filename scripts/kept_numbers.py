@@ -1,4 +1,4 @@
-"""Whether people keep their numbers: ``python -m benchmarks.kept_numbers --data DIR/ut_interaction -o DIR``.
+"""Whether people keep their numbers: ``python -m scripts.kept_numbers --data DIR/ut_interaction -o DIR``.
 
 In the clips of UT-Interaction, two people walk up to each other, interact, and never pass each other; one who points is
 alone. Their numbers are kept if the one on the left and the one on the right have the same numbers whenever they are

@@ -1,6 +1,6 @@
 """The published procedure, re-enacted plainly, against the presets `paper` and `paper_fast`, side by side in one run.
 
-    python benchmarks/paper_path.py [--video FILE] [--weights FILE] [--raft FILE] [--json FILE]
+    python scripts/paper_path.py [--video FILE] [--weights FILE] [--raft FILE] [--json FILE]
 
 The re-enactment does what the published code does: for every frame and every template one pass of the whole DINO
 ViT-S/8 at stride 4 in float32 on torch, with attention written out; similarities brought to the frame, clamped,

@@ -1,4 +1,4 @@
-"""What each rule of the analysis is good for: ``python -m benchmarks.rules --data DIR [CLIP …]``.
+"""What each rule of the analysis is good for: ``python -m scripts.rules --data DIR [CLIP …]``.
 
 Each rule is switched off in turn. It helps on a clip if, without it, more of the people in the frames of `fidelity` are
 uncovered, or more of the scene is covered, or people have more numbers. Networks run once for each frame and crop.
@@ -19,7 +19,9 @@ import numpy as np
 import motionveil
 from motionveil.analysis.analyser import Analyser, refine
 from motionveil.analysis.people import PeopleFinder
+from motionveil.analysis.tracking import Tracker, untracked
 from motionveil.analysis.tuning import Tuning
+from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.scene.scene import PERSON, Keyframe
 from motionveil.scene.storage import Description, Scene
 
@@ -32,12 +34,12 @@ RULES: dict[str, dict[str, Any]] = {
     "confident detections are matched first": {"confident": 0.0},
     "what never moves and never convinces is dropped": {"still_speed": 0.0},
     "pieces of a track are joined": {"join_seconds": 0.0},
-    "gaps are interpolated": {"gap_seconds": 0.0},
+    "gaps are bridged": {"gap_seconds": 0.0},
     "an unchanged place stays covered": {"unchanged_share": inf},
     "a place is held before and after a track": {"hold": 0.0},
     "nothing is carried over an abrupt change": {"abrupt_share": inf},
 }
-_NEED_NETWORKS = 4  # the first rules change the keyframes or tracks, the others only their refinement
+_NEED_NETWORKS, _NEED_TRACKING = 2, 4  # the first rules change the keyframes, the next the tracks; others only refine
 _MEASURES = {"people uncovered": 0.002, "scene covered": 0.0002, "numbers": 0.5}  # and differences that count
 
 
@@ -78,16 +80,19 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clips", nargs="*", help="names without their extensions; default: all")
     parser.add_argument("--data", type=Path, required=True)
-    options, networks = parser.parse_args(), PeopleFinder()
+    options, networks, landmarks = parser.parse_args(), PeopleFinder(), LandmarkEstimator()
     differences = {name: list[np.ndarray]() for name in RULES}
     for clip in clips_in(options.data, options.clips):
         finder, references = PeopleFinder(), references_of(options.data, clip)
         vars(finder).update({name: remembering(getattr(networks, name)) for name in ("segmenter", "classifier")})
-        usual = tracked(clip, Analyser(finder))
+        usual = tracked(clip, Analyser(finder, landmarks))
         before = measured(*usual, Tuning(), references)
         for index, (name, changes) in enumerate(RULES.items()):
             tuning = replace(Tuning(), **changes)
-            found = tracked(clip, Analyser(finder, tuning=tuning)) if index < _NEED_NETWORKS else usual
+            found = tracked(clip, Analyser(finder, landmarks, tuning=tuning)) if index < _NEED_NETWORKS else usual
+            if _NEED_NETWORKS <= index < _NEED_TRACKING:
+                tracker = Tracker(tuning)
+                found = usual[0], [tracker(untracked(each)) for each in usual[1]]
             differences[name].append(np.subtract(measured(*found, tuning, references), before))
         print(clip.stem, [each[-1].round(4).tolist() for each in differences.values()], flush=True)
     print("| clips on which the rule helps; harms |", " | ".join(_MEASURES), "|\n|---|--:|--:|--:|")

@@ -1,6 +1,6 @@
 """How well number plates and text are hidden, and what else is touched.
 
-    python -m benchmarks.signs --data DIR -o DIR [--sheets]
+    python -m scripts.signs --data DIR -o DIR [--sheets]
 
 Plates are judged on the photos of DIR/judge/plates, each as an image by itself; words on frames of DIR/clips, whose
 boxes (tests/golden/words.json) were drawn by hand, in runs on what surrounds them. A plate or word is covered where at

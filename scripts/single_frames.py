@@ -1,4 +1,4 @@
-"""How well people are found in single frames: ``python -m benchmarks.single_frames --data DIR``.
+"""How well people are found in single frames: ``python -m scripts.single_frames --data DIR``.
 
 Intersection over union of silhouettes with the masks of `fidelity`, summed over the frames of each clip: of the
 segmenter alone, and of both networks, also in turned frames. Then the processor time of one look of each network.

@@ -22,11 +22,15 @@ def main() -> None:
     parser.add_argument("--data", type=Path, required=True, help="with parts/ and parts_indoor/")
     data, extractor = parser.parse_args().data, ViTEncoder(OBJECT_FEATURES)
     sums = np.zeros((len(ATTRIBUTES), extractor.channels), np.float32)
-    for photo in (load_photo(data, each, name) for each in DOMAINS for name in split_names(data, each)["train"][:_PHOTOS]):
+    for photo in (
+        load_photo(data, each, name) for each in DOMAINS for name in split_names(data, each)["train"][:_PHOTOS]
+    ):
         descriptors = extractor(photo.images[0][None]).descriptors[0]
         for index in range(len(ATTRIBUTES)):
             mask = (photo.labels == index + 1).astype(np.float32)
-            sums[index] += np.tensordot(cv2.resize(mask, descriptors.shape[1::-1], interpolation=cv2.INTER_AREA) ** 4, descriptors, 2)
+            sums[index] += np.tensordot(
+                cv2.resize(mask, descriptors.shape[1::-1], interpolation=cv2.INTER_AREA) ** 4, descriptors, 2
+            )
     pairs = zip(ATTRIBUTES, sums, strict=True)
     TemplateLibrary(template_of(name, vector, extractor, origin="built in") for name, vector in pairs).save(DINOV2_PATH)
 

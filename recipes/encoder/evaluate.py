@@ -46,8 +46,6 @@ Opacity = Callable[[npt.NDArray[np.uint8]], npt.NDArray[np.float32]]
 """RGB (H, W, 3) to the opacity (H, W) in [0, 1] with which it would be hidden."""
 
 
-
-
 BEGIN, END = "<!-- measured by recipes.encoder.evaluate -->", "<!-- end of measured table -->"
 
 

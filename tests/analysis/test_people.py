@@ -9,7 +9,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-from benchmarks.fidelity import frames_at
+from scripts.fidelity import frames_at
 
 from motionveil._core.types import UInt8Array
 from motionveil.analysis.people import PeopleFinder

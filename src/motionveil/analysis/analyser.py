@@ -28,6 +28,8 @@ from .things import ThingFinder
 from .tracking import Tracker
 from .tuning import Tuning
 
+_SMOOTHING = 2.1  # keyframes before and after, at their usual distance
+
 
 @dataclass(frozen=True, eq=False)
 class _Look:
@@ -87,6 +89,9 @@ class Analyser:
 
         Pieces of tracks are not joined. tracks: is kept up to date with the people in the last keyframe.
         """
+        return smoothed(self._live(clips, tracks), _SMOOTHING * self.tuning.keyframe_seconds)
+
+    def _live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
         tracked = self.keyframes(clips)
         windows, firsts = fork(_with_future(summarise(tracked, summaries, tuning), tuning.look_ahead))
@@ -192,14 +197,15 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
-    forwards = smoothed(carried(keyed(scene.keyframes(), summaries), summaries, tuning), tuning.hold)
+    forwards = carried(keyed(scene.keyframes(), summaries), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {
         "tracks": [*tracks_of(summaries, tuning).values()],
         "doubts": doubts_of(summaries.values(), shots, grid, size, tuning),
         "shots": [start for start, _ in shots],
     }
-    scene.finish([forwards, (numbered(each, summaries, tuning) for each in backwards)], results)
+    with_numbers = (numbered(each, summaries, tuning) for each in backwards)
+    scene.finish([forwards, with_numbers, smoothed(scene.keyframes(), _SMOOTHING * tuning.keyframe_seconds)], results)
 
 
 def _flows(frames: Iterable[Frame]) -> Float32Array:

@@ -112,7 +112,9 @@ class _Finder:
         """The landmarks (468, 3) of each large face."""
         size = np.array(self.image.shape[1::-1], np.float32)
         is_filled = any(np.isin(each.cells, HEAD).sum() > 0.4 * np.prod(self.grid) for each in people)
-        squares = self.estimator.faces(self.image, Square((size - 1) * np.float32(0.5), float(size.max()) * (1 + 2 * is_filled)))
+        squares = self.estimator.faces(
+            self.image, Square((size - 1) * np.float32(0.5), float(size.max()) * (1 + 2 * is_filled))
+        )
         found = (self._face(square) for square in squares if square.side >= 1.5 * _FACE_SIZE)
         return [face for face in found if face is not None]
 

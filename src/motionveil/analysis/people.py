@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, cached_property, reduce
 
@@ -44,6 +44,7 @@ _OWNED = 0.03  # least share of a cell for its owner
 _SPAN = (2.5, 5.0)  # their lengths in patches from which that weight rises, and at which it is reached
 _TURNED = 0.25  # share of the people in a frame that must be turned, for the segmenter to look at all of it turned
 _CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segmenter misses
+_APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
 _PART, _HEAD_GAIN = 0.35, 1.5  # cosine from which the segmenter names the part, and the factor in favour of heads
 
@@ -241,8 +242,20 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
             score += (1 - score) * agreement**2 / 2 - score * float(trust.mean()) * (1 - agreement) ** 2
             cells = np.where(silhouette, parts[near], fringe * np.uint8(FRINGE))
             origin = window[0] + near[1].start, window[1] + near[0].start, 0, 0
-            people += filter(None, [cropped(cells, origin, score) if score >= _LEAST else None])
+            people += _apart(cells, origin, score) if score >= _LEAST else ()
     return people
+
+
+def _apart(cells: UInt8Array, origin: Box, score: float) -> Iterator[Detection]:
+    """Nobody is in two places: pieces far from the largest become less certain detections of their own."""
+    body = (cells > 0) & (cells != FRINGE)
+    numbers = imaging.components(imaging.distance_transform(cells == 0) <= _APART * np.sqrt(body.sum()))
+    sizes = np.bincount(numbers[body], minlength=numbers.max() + 1)
+    for number in range(1, len(sizes)):
+        certainty = (
+            score if sizes[number] == sizes.max() else max(_LEAST, score * float(sizes[number] / sizes.max()) ** 0.5)
+        )
+        yield from filter(None, [cropped(cells * (numbers == number), origin, certainty) if sizes[number] else None])
 
 
 def _with_unclaimed(

@@ -12,7 +12,8 @@ from itertools import combinations, pairwise
 
 import numpy as np
 
-from .._core.types import Float32Array, Mask
+from .._core.types import BODY_PARTS, Float32Array, Mask
+from ..scene.keypoints import BODY
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import (
     PERSON,
@@ -33,6 +34,7 @@ from ..scene.scene import (
 from .tracking import hides, similarity
 from .tuning import Tuning
 
+_HAND, _TORSO = (1 + BODY_PARTS.index(name) for name in ("hand", "torso"))
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -51,6 +53,8 @@ class Summary:
     histogram: Float32Array | None = None  # the sum of those of its detections
     contacts: dict[int, float] = field(default_factory=dict)  # whom it came out of, or vanished in, and first when
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
+    handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
+    has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
     number: int = 0  # see `Detection.number`
 
     @property
@@ -70,6 +74,12 @@ class Summary:
 
     def is_convincing(self, tuning: Tuning) -> bool:
         return self.score >= tuning.convincing
+
+    def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
+        """What splits off somebody for a moment, and shows none of the landmarks that they do, gets no figure."""
+        seconds = sum(last.time - first.time for first, last in self.runs)
+        has_host = any(others[key].has_landmarks for key in self.contacts if key in others)
+        return has_host and not self.has_landmarks and seconds < tuning.patience
 
     def is_furniture(self, tuning: Tuning) -> bool:
         """What never moves and never convinces is no person."""
@@ -97,6 +107,8 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
+            summary.handedness += _handedness(each)
+            summary.has_landmarks |= each.keypoints is not None or each.head is not None
             if own_flow is not None:
                 summary.travel += float(np.hypot(*shift_of(each, own_flow, keyframe.grid))) / max(each.cells.shape)
             if each.colours is not None:
@@ -109,6 +121,13 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
                     summaries[each.track].occluded.add(summaries[each.track].end)
         before = keyframe
         yield keyframe
+
+
+def _handedness(person: Detection) -> float:
+    """1 if fingers are seen, and little else; -1 if joints or a face are; else 0."""
+    if person.head is not None or (person.keypoints is not None and person.keypoints[BODY].any()):
+        return -1.0
+    return float(person.keypoints is not None and 4 * (person.cells == _TORSO).sum() < person.silhouette.sum())
 
 
 def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
@@ -131,10 +150,12 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         assert track.histogram is not None and piece.histogram is not None  # noqa: PT018
         track.runs, track.contacts = track.runs + piece.runs, piece.contacts | track.contacts
         track.occluded |= piece.occluded
+        track.handedness += piece.handedness
+        track.has_landmarks |= piece.has_landmarks
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
     people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
-    for number, person in enumerate(people, 1):
+    for number, person in enumerate((each for each in people if not each.is_fragment(resolved, tuning)), 1):
         person.number = number
     return resolved
 
@@ -191,7 +212,9 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        detections.append(replace(each, number=summary.number, is_recognised=is_recognised))
+        is_hand = summary.handedness > 0 and each.head is None  # a lone hand is a hand, whatever the parts say
+        cells = np.where(each.silhouette, np.uint8(_HAND), each.cells) if is_hand else each.cells
+        detections.append(replace(each, cells=cells, number=summary.number, is_recognised=is_recognised))
     return replace(keyframe, detections=tuple(detections))
 
 
@@ -210,7 +233,7 @@ def carried(
 ) -> Iterator[Keyframe]:
     """Cover those whom the networks missed, in the keyframes that follow a detection, or that precede it.
 
-    Gaps are interpolated. Otherwise somebody is still there while their place is unchanged. backwards: whether the
+    Through a gap, they are followed by flow from both ends. Otherwise somebody is still there while their place is unchanged. backwards: whether the
     keyframes come in reverse order.
     """
     missing: dict[int, _Missing] = {}
@@ -244,12 +267,7 @@ def _followed(
 ) -> tuple[_Missing, Detection] | None:
     """Follow somebody who is missing into a keyframe. Returns what is assumed there too; None if they are gone."""
     gap = _gap_at(keyframe.time, summary, tuning)
-    if gap is None:
-        place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
-    else:
-        share = (keyframe.time - gap[0].time) / (gap[1].time - gap[0].time)
-        centre = (1 - share) * _centre(gap[0].box) + share * _centre(gap[1].box)
-        place = last.seen.shifted(*(centre - _centre(last.seen.box)))
+    place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
     if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
         return None
     cells = place.cells > 0
@@ -261,11 +279,13 @@ def _followed(
     is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
     has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
     is_there = summary.is_convincing(tuning) and not has_left and now.unchanged[cells].mean() >= tuning.unchanged_share
-    if is_there or (gap and (gap[1].time - gap[0].time <= tuning.gap_seconds or _is_behind(place, keyframe, tuning))):
-        return now, place
-    if abs(keyframe.time - now.time) <= tuning.hold:
-        return now, place.as_fringe()
-    return None
+    is_brief = gap is not None and gap[1].time - gap[0].time <= tuning.gap_seconds
+    is_behind = _is_behind(place, keyframe, tuning)
+    if not (is_there or is_brief or (gap and is_behind) or abs(keyframe.time - now.time) <= tuning.hold):
+        return None
+    # What is uncertain is covered, but no figure is made up for it.
+    is_evident = not is_behind and (is_brief or (is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2))
+    return now, place if is_evident else place.as_fringe()
 
 
 def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
@@ -283,7 +303,7 @@ def changed_in(place: Detection, keyframe: Keyframe) -> Mask:
 
 
 def _gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
-    """The sightings before and after a time, if they are close enough to interpolate; behind somebody, for longer."""
+    """The sightings before and after a time, if they are close enough to bridge; behind somebody, for longer."""
     runs = summary.runs if summary else []
     index = bisect_left(runs, time, key=lambda run: run[0].time)
     if not 0 < index < len(runs):

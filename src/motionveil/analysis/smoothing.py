@@ -1,16 +1,17 @@
-"""Smooths landmarks over a track: a limb does not come and go, and does not tremble."""
+"""Smooths landmarks over a track: a limb does not come and go or tremble, and a head keeps its owner."""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+import cv2
 import numpy as np
 
-from .._core.types import Float32Array
-from ..scene.keypoints import BODY, HANDS, KEYPOINTS
-from ..scene.scene import Detection, Keyframe
+from .._core.types import Float32Array, Mask
+from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head
+from ..scene.scene import HEAD, Detection, Keyframe, cropped, united, whole
 
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
@@ -32,12 +33,46 @@ def smoothed(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[Keyframe
 
 def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) -> Keyframe:
     near = [each for each in window if abs(each.time - keyframe.time) <= seconds]
-    detections = []
+    detections, steady = [], dict[int, Head]()
     for person in keyframe.detections:
         track = [(each.time - keyframe.time, d) for each in near for d in each.detections if d.track == person.track]
+        if (head := _steady_head(track)) is not None:
+            steady[person.track] = Head(*head.tolist())
+            head = person.head if _is_at(person.head, head) else head
+            track = [(time, each if time else replace(each, head=head)) for time, each in track]
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         detections.append(person if is_bare else _with_neighbours(person, track))
-    return replace(keyframe, detections=tuple(detections))
+    return replace(keyframe, detections=tuple(_with_own_head(each, steady, keyframe.grid) for each in detections))
+
+
+def _is_at(head: Float32Array | None, other: Float32Array) -> bool:
+    return head is not None and bool(np.linalg.norm(head[:2] - other[:2]) < other[2])
+
+
+def _steady_head(track: Sequence[tuple[float, Detection]]) -> Float32Array | None:
+    """Where somebody's head is now, if it is in one place before and after, when they are recognised."""
+    samples = [(time, each.head) for time, each in track if time and each.head is not None and each.is_recognised]
+    usual = np.median([head for _, head in samples], 0) if samples else None
+    return _at_present([each for each in samples if usual is not None and _is_at(each[1], usual)], len(track))
+
+
+def _with_own_head(person: Detection, steady: Mapping[int, Head], grid: tuple[int, int]) -> Detection:
+    """A head does not change its owner for a moment: whoever has a steady head has that one, and nobody else's."""
+    own, others = steady.get(person.track), [head for track, head in steady.items() if track != person.track]
+    if own is None or not others:
+        return person
+    mine, theirs = _outlines([own], grid), _outlines(others, grid)
+    cells = person.cells * ~Detection(0, 0, (theirs & ~mine).view(np.uint8), 0).within(person.box).view(bool)
+    face = cropped((mine & ~theirs) * np.uint8(HEAD[-1]), whole(grid), 0)
+    return person if face is None else united(replace(person, cells=cells, is_recognised=True), face)
+
+
+def _outlines(heads: Iterable[Head], grid: tuple[int, int]) -> Mask:
+    mask = np.zeros(grid, np.uint8)
+    for head in heads:
+        angle = np.degrees(np.arctan2(head.down_y, head.down_x))
+        cv2.ellipse(mask, (head[:2], (2.5 * head.radius, 2 * head.radius), angle), 1, cv2.FILLED)
+    return mask.view(bool)
 
 
 def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:

@@ -108,6 +108,11 @@ class Tracker:
         return float((mask_iou + nearness) / 2 * likeness**self._tuning.colour_weight)
 
 
+def untracked(keyframe: Keyframe) -> Keyframe:
+    """A keyframe whose detections are in no track."""
+    return replace(keyframe, detections=tuple(replace(each, track=0) for each in keyframe.detections))
+
+
 def similarity(colours: Float32Array | None, others: Float32Array | None) -> float:
     """The Bhattacharyya coefficient of two `Detection.colours`, from 0 to 1; 1 if one is unknown."""
     return 1.0 if colours is None or others is None else float(colours @ others)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 class Tuning:
     """Times are in seconds, differences in grey levels, and similarities and shares from 0 to 1.
 
-    `python -m benchmarks.rules` switches each rule off, by one of these numbers, and shows what it is good for.
+    `python -m scripts.rules` switches each rule off, by one of these numbers, and shows what it is good for.
     """
 
     # Keyframes
@@ -38,10 +38,10 @@ class Tuning:
     rival_colours: float = 0.9  # similarity of people from which `other_colours` would not reveal an exchange
     similar_colours: float = 0.7  # similarity of people at different times who may be the same
     other_colours: float = 0.05  # by which a detection must fit another track better, to be in doubt
-    gap_seconds: float = 1.0  # longest gap in a track that is interpolated
+    gap_seconds: float = 1.0  # longest gap in a track that is bridged
     unchanged_share: float = 0.5  # of a missed person's place that must be unchanged for them to be still there
     abrupt_share: float = 0.6  # of their place that, if it changes in a single frame, means that they are gone
-    hold: float = 0.4  # for which a place stays covered before and after a track, and landmarks are smoothed
+    hold: float = 0.4  # for which a place stays covered before and after a track, even if it changes
     sliver: float = 0.2  # of a person: they have left if less is seen at an edge, and are hidden if more is overlapped
     border: float = 0.12  # of the picture, in which people may come and go without a moment to check
     look_ahead: float = 1.0  # of sources that can be read only once

@@ -185,7 +185,11 @@ def obfuscate_with(options: Options, source: str | Path | int, target: Path, on_
         if options.record:
             digest, changed = run.source_file.digest(reopened=run.info.codec == "image")
             run.notices.add(*filter(None, [changed]))
-            entries: dict[str, Any] = {"settings": options, "settings_sha256": options.digest(), "has_seed": options.seed is not None}
+            entries: dict[str, Any] = {
+                "settings": options,
+                "settings_sha256": options.digest(),
+                "has_seed": options.seed is not None,
+            }
             entries |= {"num_frames": run.done, "seconds": round(seconds, 3), "notices": run.notices, "doubts": doubts}
             outputs.write(
                 beside.manifest, make_manifest(source, digest, target, finished, **entries), overwrite=overwrite

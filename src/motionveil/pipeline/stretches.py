@@ -16,7 +16,7 @@ from .._core.types import Clip, VideoInfo
 from .._core.worker_process import WorkerDiedError
 from .._core.workers import Pool, Workers
 from ..analysis.analyser import Analyser
-from ..analysis.tracking import Tracker
+from ..analysis.tracking import Tracker, untracked
 from ..analysis.tuning import Tuning
 from ..scene.scene import Keyframe
 from ..scene.storage import Scene, decoded, encoded
@@ -101,6 +101,4 @@ def _continued(last: Keyframe | None, stretch: list[bytes], tracker: Tracker) ->
         raise InputError("the times of this video do not allow to divide it; omit `jobs` and `cluster`")
     for keyframe in keyframes:
         index += len(keyframe.times)
-        yield tracker(
-            replace(keyframe, index=index, detections=tuple(replace(each, track=0) for each in keyframe.detections))
-        )
+        yield tracker(untracked(replace(keyframe, index=index)))

@@ -23,16 +23,16 @@ def draw_texture(generator: np.random.Generator) -> Float32Array:
         return np.asarray(values / values.std(), np.float32)
 
     folds = (
-        np.abs(noise(0.17, 0.8, 0.15)) + 0.5 * np.abs(noise(0.45, 0.2, -0.4)) + 0.15 * np.abs(noise(0.07, 0.3, -0.3))
+        np.abs(noise(0.2, 1.1, 0.15)) + 0.45 * np.abs(noise(0.7, 0.22, -0.4)) + 0.15 * np.abs(noise(0.07, 0.3, -0.3))
     )
-    return np.dstack([0.011 * folds, 0.03 * noise(0.025, 0.025)]).astype(np.float32)
+    return np.dstack([0.024 * folds, 0.05 * noise(0.025, 0.025)]).astype(np.float32)
 
 
 class Cloth:
     """Where a texture lies on one person. Call `advance` once per frame."""
 
     def __init__(self, texture: Float32Array, person: Silhouette) -> None:
-        self._texture, self._grid, self._size = texture, person.grid, 0.0
+        self.texture, self._grid, self._size = texture, person.grid, 0.0
         self._offsets = np.zeros((1, 1, 2), np.float32)  # from each place to that in the texture, in cells
 
     def advance(self, person: Silhouette, flow: Float32Array | None) -> None:
@@ -57,5 +57,5 @@ class Cloth:
         density, (x, y) = np.float32(_SIDE / 2 / self._size), window.offsets(np.zeros(2, np.float32))
         x, y = (offsets[..., 0] + x) * density, (offsets[..., 1] + y) * density
         x, y = x - x[0, 0] // _SIDE * _SIDE, y - y[0, 0] // _SIDE * _SIDE
-        folds, grain = cv2.split(cv2.remap(self._texture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP))
+        folds, grain = cv2.split(cv2.remap(self.texture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP))
         return np.asarray(folds * (self._size * window.scale), np.float32), np.asarray(grain, np.float32)

@@ -2,44 +2,41 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
 from ..scene.keypoints import Head, unit
 from ..scene.scene import HEAD
-from .layers import Layer, Window, blurred, lit, slopes, tinted
+from .layers import Bone, Layer, Window, blurred, lit, slopes, tinted
 
-SKIN, HAIR = (208, 162, 134), (66, 52, 46)
+SKIN, HAIR = (198, 154, 130), (58, 46, 42)
 TALL = 1.25
 """The height of a head relative to its width."""
 _EYE, _WHITE, _LIPS, _MOUTH = (44, 38, 42), (236, 228, 220), (172, 108, 98), (84, 40, 44)
 _HAIR_PART = 1 + BODY_PARTS.index("hair")
 
 
-def heads_of(person: Silhouette) -> Iterator[tuple[Head, bool]]:
-    """Yield the heads in a silhouette, and whether each has landmarks. Those that have none get no face."""
-    known = None if person.head is None else Head(*person.head.tolist())
-    if known is not None:
-        yield known, True
+def head_of(person: Silhouette) -> Head | None:
+    """Somebody's head: from landmarks, or else where the parts show one that is round. It then gets no face."""
+    if person.head is not None:
+        return Head(*person.head.tolist())
     size = float(np.sqrt(person.shares.sum()))
     is_head = blurred(person.shares * np.isin(person.parts, HEAD), min(4, 0.02 * size)) > 0.5
     count, numbers, stats, centres = cv2.connectedComponentsWithStats(is_head.view(np.uint8))
-    least = max(3.0, 0.012 * size**2, 0.4 * stats[1:, 4].max(initial=0))
-    for number in (number for number in range(1, count) if stats[number, 4] >= least):
-        centre, radius = centres[number], 0.47 * float(np.sqrt(stats[number, 4]))
-        if known is None or np.linalg.norm(centre + person.box[:2] - known[:2]) > 2 * (known.radius + radius):
-            body = np.argwhere((person.shares > 0.5) & ~is_head)[::4, ::-1] - centre
-            near = body[np.linalg.norm(body, axis=1) < 4 * radius]
-            down = unit(unit(near.sum(0)) + np.array([0, 0.4]))
-            share = float((person.parts[numbers == number] == _HAIR_PART).mean())
-            yield Head(*np.r_[centre + person.box[:2], radius, down, 0, 0, 4 * share - 2.8].tolist()), False
+    number = 1 + int(stats[1:, 4].argmax()) if count > 1 else 0
+    *_, width, height, area = stats[number]
+    if not number or area < max(3.0, 0.012 * size**2, 0.33 * max(width, height) ** 2):
+        return None
+    centre, radius = centres[number], 0.45 * float(np.sqrt(area))
+    body = np.argwhere((person.shares > 0.5) & ~is_head)[::4, ::-1] - centre
+    down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
+    share = float((person.parts[numbers == number] == _HAIR_PART).mean())
+    return Head(*np.r_[centre + person.box[:2], radius, down, 0, 0, 4 * share - 2.8].tolist())
 
 
-def head_layer(head: Head, scale: float, *, has_face: bool) -> Layer:
-    """Draw a head. scale: pixels per cell of the picture."""
+def head_layer(head: Head, scale: float, texture: Float32Array, *, has_face: bool) -> Layer:
+    """Draw a head. scale: pixels per cell of the picture. texture: see `draw_texture`."""
     centre, down = np.array(head[:2], np.float32), unit(np.array(head[3:5]) + np.array([0, 1e-3]))
     window = Window.around(centre[None], 1.35 * head.radius, scale, 200)
     size, (x, y) = head.radius * window.scale, window.offsets(centre)
@@ -57,16 +54,37 @@ def head_layer(head: Head, scale: float, *, has_face: bool) -> Layer:
     rim = 1 - across * across - along * along
     height = np.sqrt(rim.clip(0))
     u, v, w = (across * a + along * b - height * c for a, b, c in (right, unit(np.cross(right, ahead)), ahead))
-    hair = 0.04 - 0.72 * w.clip(-0.9, 0.72) - 0.95 * v + 0.05 * u
+    strands, pores = (
+        _sampled(texture, *each) for each in ((u * (1.3 + 0.5 * v), 0.12 * v + 0.1 * u), (0.45 * u, 0.55 * v))
+    )
+    hair = 0.04 - 0.72 * w.clip(-0.9, 0.72) - 0.95 * v + 0.1 * u + 0.25 * strands
     colours = np.empty((*window.shape, 3), np.float32)
     colours[:] = SKIN
     _paint(colours, hair * size, HAIR)
-    relief = size * (height + 0.012 * np.sin(26 * u + 5 * v) * (hair > 0))
+    is_hair = (hair * size).clip(0, 1)
+    relief, grain = size * height, is_hair * 2.5 * strands + (1 - is_hair) * 0.25 * pores
     if has_face and size > 3 and ahead[2] < 0.5:
-        relief += size * _draw_face(colours, np.abs(u), v + (w < 0), head, size)
+        relief += size * _draw_face(colours, np.abs(u), v + np.float32(9) * (w < 0), head, size)
     dx, dy = slopes(blurred(relief, 0.7))
-    light = 0.16 + 0.86 * lit(-dx, -dy, 1.0)
-    return Layer(window, tinted(colours, light), (rim / 2 + 0.04 * (5 * hair).clip(0, 1)) * np.float32(size))
+    light = (0.06 + 0.97 * lit(-dx, -dy, 1.0)) * (1 + grain)
+    return Layer(
+        window, tinted(colours, light), (rim / 2 + (0.06 + 0.15 * strands) * (5 * hair).clip(0, 1)) * np.float32(size)
+    )
+
+
+def _sampled(texture: Float32Array, x: Float32Array, y: Float32Array) -> Float32Array:
+    points = np.dstack([x, y]).astype(np.float32) * np.float32(len(texture) / 4)
+    return cv2.remap(texture, points, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)[..., 1]
+
+
+def ears_of(head: Head) -> list[Bone]:
+    """They are drawn behind the head, and show where it faces the camera or turns its back."""
+    down = unit(np.array([head.down_x, head.down_y, 0], np.float32))
+    across, centre = np.cross(down, unit(np.array(head[5:8]))) * head.radius, np.array([head.x, head.y, 0], np.float32)
+    ends = (
+        (centre + side * 0.99 * across, centre + side * 0.92 * across + 0.3 * head.radius * down) for side in (-1, 1)
+    )
+    return [(top, bottom, 0.14 * head.radius, 0.09 * head.radius) for top, bottom in ends]
 
 
 def _draw_face(colours: Float32Array, u: Float32Array, v: Float32Array, head: Head, size: float) -> Float32Array:
@@ -75,6 +93,8 @@ def _draw_face(colours: Float32Array, u: Float32Array, v: Float32Array, head: He
     def oval(x: float, y: Float32Array | float, width: float, height: float) -> Float32Array:
         return np.asarray((1 - cv2.magnitude((u - x) / width, (v - y) / height)) * (height * size), np.float32)
 
+    _paint(colours, oval(0.34, -0.06, 0.3, 0.17) * (8 / size), _LIPS, 0.45)
+    _paint(colours, oval(0.07, 0.315, 0.05, 0.016), _MOUTH, 0.6)
     lids = oval(0.37, -0.02, 0.15, 0.012 + 0.05 * head.eyes)
     _paint(colours, oval(0.37, -0.03, 0.165, 0.022 + 0.05 * head.eyes), HAIR, 0.8)
     _paint(colours, lids, _WHITE, 0.7 * head.eyes)

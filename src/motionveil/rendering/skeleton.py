@@ -9,7 +9,7 @@ import numpy as np
 
 from .._core.types import Float32Array, Silhouette, UInt8Array
 from ..scene.keypoints import ANKLE, BODY, ELBOW, FINGERS, HANDS, HIP, KNEE, SHOULDER, TOE, VISIBLE, WRIST, reach_of
-from .heads import TALL, heads_of
+from .heads import TALL, head_of
 
 _SIDE = ((SHOULDER, ELBOW), (ELBOW, WRIST), (SHOULDER, HIP), (HIP, KNEE), (KNEE, ANKLE), (ANKLE, TOE))
 _BONES = ((SHOULDER, SHOULDER + 1), (HIP, HIP + 1), *_SIDE, *((a + 1, b + 1) for a, b in _SIDE))
@@ -32,8 +32,8 @@ def draw_skeleton(canvas: UInt8Array, scale: float, person: Silhouette, colour: 
 def _lines(person: Silhouette) -> Iterator[tuple[Float32Array, float]]:
     """Yield lines (n, 2) in cells, each with its relative width."""
     angles = np.linspace(0, 2 * np.pi, 33)
-    circle, points, heads = np.column_stack([np.cos(angles), np.sin(angles)]), person.keypoints, [*heads_of(person)]
-    for head, _ in heads:
+    circle, points = np.column_stack([np.cos(angles), np.sin(angles)]), person.keypoints
+    if (head := head_of(person)) is not None:
         axes = np.array([[head.down_y, -head.down_x], [TALL * head.down_x, TALL * head.down_y]])
         yield head[:2] + 0.8 * head.radius * circle @ axes, 1.0
     if points is not None:

@@ -88,7 +88,13 @@ def _write_coco(scene: Scene, path: Path) -> None:
         )
         for number, row in enumerate(rows_of(scene), 1):
             points = [[x, y, 2 if seen >= VISIBLE else int(seen > 0)] for x, y, seen in row.points.tolist()]
-            record: dict[str, Any] = {"id": number, "image_id": row.frame + 1, "category_id": 1, "track_id": row.person, "iscrowd": 0}
+            record: dict[str, Any] = {
+                "id": number,
+                "image_id": row.frame + 1,
+                "category_id": 1,
+                "track_id": row.person,
+                "iscrowd": 0,
+            }
             record |= {"bbox": row.box, "area": round(row.box[2] * row.box[3], 2), "score": row.score}
             record |= {
                 "keypoints": [each for point in points for each in point],

@@ -223,7 +223,9 @@ class Action:
     def _cells(self, keyframe: Keyframe) -> Box:
         size = np.array(keyframe.grid[::-1])
         first = (np.array(self.box[:2]) * size).clip(0, size - 1).astype(int)
-        left, top, right, bottom = np.append(first, np.ceil(self.box[2:] * size).clip(first + 1, size)).astype(int).tolist()
+        left, top, right, bottom = (
+            np.append(first, np.ceil(self.box[2:] * size).clip(first + 1, size)).astype(int).tolist()
+        )
         return left, top, right, bottom
 
     def _filled(self) -> Detection:
