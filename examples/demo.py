@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 import motionveil
+from motionveil._core.types import VideoInfo
 from motionveil.cli.bars import ProgressBar
 
 FOLDER = Path("demo")
@@ -42,7 +43,7 @@ def make_video(path: Path) -> None:
     from skimage import data
 
     clip = moving_camera(np.asarray(data.astronaut(), np.uint8))
-    info = motionveil.VideoInfo(
+    info = VideoInfo(
         width=SIZE[0], height=SIZE[1], frame_rate=Fraction(30), num_frames=len(clip), duration=Fraction(len(clip), 30),
         codec="h264", pixel_format="yuv420p",
     )  # fmt: skip

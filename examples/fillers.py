@@ -13,6 +13,8 @@ from skimage import data
 import motionveil
 from motionveil import drawing
 from motionveil._core.types import UInt8Array
+from motionveil.pipeline.methods import build_obfuscator
+from motionveil_bench.copies.presets import PRESETS
 
 
 def main(target: Path) -> None:
@@ -20,10 +22,10 @@ def main(target: Path) -> None:
     photo = np.asarray(data.astronaut(), np.uint8)  # type: ignore[no-untyped-call]
     clip = moving_camera(photo)
     clip = replace(clip, frames=clip.frames[:24], pts=clip.pts[:24])
-    secure = motionveil.PRESETS["secure"]
+    secure = PRESETS["secure"]
     pictures: list[tuple[str, UInt8Array]] = [("original", clip.frames[-1])]
     for name in motionveil.FILLERS:
-        method = motionveil.build_obfuscator(preset=secure.with_filler(name), seed=0)
+        method = build_obfuscator(preset=secure.with_filler(name), seed=0)
         (obfuscated,) = method.stream([clip])
         pictures.append((name, obfuscated.frames[-1]))
     rows = [("", pictures[start : start + 4]) for start in range(0, len(pictures), 4)]

@@ -14,6 +14,7 @@ from PIL import Image
 
 import motionveil
 from motionveil import drawing, imaging
+from motionveil.pipeline.methods import build_obfuscator
 
 IMAGES = Path(__file__).resolve().parent.parent / "docs" / "images"
 FILM, BEGIN, END = "pexels_gym.mp4", 8.0, 11.6
@@ -22,7 +23,7 @@ Frames = list[npt.NDArray[np.uint8]]
 
 def before_and_after(path: Path, start: float, end: float, size: int) -> tuple[Frames, Frames]:
     """The frames of a part of a video, and what `secure` makes of them."""
-    method = motionveil.build_obfuscator(seed=1)
+    method = build_obfuscator(seed=1)
     with motionveil.open_source(path, start=start or None, end=end, size=size) as source:
         found = list(method.explain(source))
     return (

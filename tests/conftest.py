@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 import torch
 
-from motionveil._core.types import Clip, Frames, Picture, Float32Array, Point, UInt8Array
+from motionveil._core.types import Clip, Float32Array, Frames, Picture, Point, UInt8Array
 from motionveil.analysis import people
 from motionveil.flow import FlowEstimator
 from motionveil.networks.engine import ModuleSource, cache_folder

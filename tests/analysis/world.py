@@ -13,13 +13,13 @@ import numpy as np
 from motionveil._core.types import BODY_PARTS, UInt8Array, VideoInfo
 from motionveil.analysis.analyser import Analyser, refine
 from motionveil.analysis.tuning import Tuning
-from motionveil.obfuscation.networks import Networks
-from motionveil.obfuscation.presets import Preset
+from motionveil.pipeline.networks import Networks
 from motionveil.rendering.selection import Selection, Where
 from motionveil.scene.scene import PERSON, Detection, cropped
 from motionveil.scene.storage import Description, Scene
 from motionveil.selective.templates import Template
 from motionveil.video import Encoding, VideoWriter
+from motionveil_bench.copies.presets import Preset
 
 from ..conftest import clips_of, textured
 

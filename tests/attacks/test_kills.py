@@ -16,13 +16,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from motionveil.obfuscation.obfuscators import Selective
 
 import motionveil.cli.root
 from motionveil import obfuscate_video
 from motionveil._core.atomic_files import hidden_file, hidden_folder, move_into_place, release, remove, sweep
 from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
-from motionveil.obfuscation.obfuscators import Selective
 from motionveil.rendering.areas import WholeFrame
 
 from ..cli.test_commands import Run
@@ -220,7 +220,8 @@ def test_an_ignored_hangup_stays_ignored(film: Path, tmp_path: Path) -> None:
 def test_an_interrupt_in_a_finaliser_is_not_lost() -> None:
     code = """
 import signal, time
-from motionveil.cli.signals import handle_signals, raise_interrupts
+from motionveil.cli.signals import handle_signals
+from motionveil.cli.signals import raise_interrupts
 
 class Thing:
     def __del__(self):

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from motionveil.obfuscation.obfuscators import Selective
 
 from motionveil import obfuscate_video
 from motionveil._core.errors import InputError
 from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
-from motionveil.obfuscation.obfuscators import Selective
 from motionveil.pipeline.runner import Progress, Window
 from motionveil.rendering.areas import Rectangle
 from motionveil.video import SourceFile

@@ -10,13 +10,13 @@ from pathlib import Path
 import click
 import pytest
 from click.shell_completion import ShellComplete
+from motionveil.cli.export import export_command as export
+from motionveil.cli.export import saliency_command as saliency
 
 import motionveil
 from motionveil.cli import main
-from motionveil.cli.audit import command as audit
-from motionveil.cli.export import export_command as export
-from motionveil.cli.export import saliency_command as saliency
 from motionveil.cli.groups import PanelCommand
+from motionveil.cli.obfuscate import command as audit
 from motionveil.cli.obfuscate import command as obfuscate
 from motionveil.cli.root import root
 from motionveil.cli.terminal import OPTIONS, with_options

@@ -10,20 +10,21 @@ from typing import get_args
 
 import numpy as np
 import pytest
+from motionveil.noise import Transport
+from motionveil.obfuscation.obfuscators import Selective
 
-from motionveil import TemplateLibrary, build_obfuscator, imaging
+from motionveil import TemplateLibrary, imaging
 from motionveil._core.types import Clip, Region, UInt8Array
 from motionveil.drawing import write_image
-from motionveil.fillers import FILLERS, Filler, MotionNoise
+from motionveil.fillers import FILLERS, Filler, MotionNoise, make_filler
 from motionveil.flow import DISFlow, with_motion
-from motionveil.noise import Transport
-from motionveil.obfuscation.obfuscators import Explained, Selective
-from motionveil.obfuscation.presets import PRESETS
-from motionveil.obfuscation.tables import make_filler
+from motionveil.pipeline.methods import build_obfuscator
 from motionveil.rendering.areas import MovingShape, Polygon, Rectangle, ShapeStep, Stroke, WholeFrame
+from motionveil.rendering.compositor import Explained
 from motionveil.rendering.mask_video import MaskVideo
 from motionveil.rendering.selection import Selection, Where
-from motionveil.selective.saliency import TemplateSaliency
+from motionveil.selective.method import TemplateSaliency
+from motionveil_bench.copies.presets import PRESETS
 
 from ..conftest import BRIGHT, BrightnessExtractor, clips_of, textured
 

@@ -13,9 +13,8 @@ import pytest
 from motionveil import imaging
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, UInt8Array
-from motionveil.fillers import FILLERS, Filler
-from motionveil.noise import STATISTICS
-from motionveil.obfuscation.tables import make_filler
+from motionveil.fillers import FILLERS, Filler, make_filler
+from motionveil.selective.method import STATISTICS
 
 from ..cli.test_commands import Run, run
 from ..conftest import textured

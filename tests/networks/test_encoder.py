@@ -12,8 +12,10 @@ from motionveil import drawing
 from motionveil._core.errors import OptionError, WeightsError
 from motionveil._core.types import UInt8Array
 from motionveil.networks.engine import ENGINES, load_network
-from motionveil.networks.features import ENCODER_PATH, FEATURE_EXTRACTORS, PERSON, PartsEncoder, confirmed
-from motionveil.selective.templates import ATTRIBUTES, built_in_library, saliency_maps
+from motionveil.networks.features import ENCODER_PATH, FEATURE_EXTRACTORS, PartsEncoder, confirmed
+from motionveil.scene.scene import PERSON
+from motionveil.selective.method import saliency_maps
+from motionveil.selective.templates import ATTRIBUTES, built_in_library
 
 from ..conftest import ROOT, textured
 

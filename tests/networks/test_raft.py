@@ -35,7 +35,13 @@ from ..golden.make_raft import (
 torch = pytest.importorskip("torch", reason="RAFT needs torch: pip install 'motionveil[torch]'")
 
 from motionveil.networks.engine.openvino import import_openvino  # noqa: E402
-from motionveil.networks.raft import ARCHITECTURES, RAFT, CorrelationVolume, from_torchvision, load_raft  # noqa: E402
+from motionveil.networks.raft import (
+    ARCHITECTURES,
+    RAFT,
+    CorrelationVolume,
+    from_torchvision,
+    load_raft,  # noqa: E402
+)
 
 pytestmark = pytest.mark.usefixtures("one_torch_thread")
 

@@ -16,7 +16,8 @@ from motionveil._core.types import Point
 from motionveil.networks.features import BACKBONES, ViTEncoder
 from motionveil.networks.vit import DescriptorTransformer
 from motionveil.networks.weights import WEIGHTS
-from motionveil.selective.templates import make_template, matched, saliency_maps, template_of
+from motionveil.selective.method import matched, saliency_maps
+from motionveil.selective.templates import make_template, template_of
 
 from ..conftest import textured
 from ..golden.random_vit import NARROW, random_vit

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from motionveil import OptionError
-from motionveil.outputs.output_paths import plan
+from motionveil.batch.paths import plan
 
 from ..cli.test_commands import Run, complaint, run
 from ..conftest import textured

@@ -15,16 +15,17 @@ from typing import Any
 
 import numpy as np
 import pytest
+from motionveil.pipeline.batch import BatchCallbacks
+from motionveil.pipeline.jobs import BatchSettings, Job, TemporaryError
 
 from motionveil import InputError, OutputError, Where
 from motionveil._core.concurrency import THREADS, cores, share_of_cores
-from motionveil.obfuscation.presets import get_preset
-from motionveil.outputs.ledger import LEDGER, Ledger
-from motionveil.outputs.output_paths import plan
-from motionveil.pipeline.batch import BatchCallbacks, BatchResult, run_batch
-from motionveil.pipeline.jobs import BatchSettings, Job, Outcome, TemporaryError
+from motionveil.batch.batch import BatchResult, Outcome, run_batch
+from motionveil.batch.ledger import LEDGER, Ledger
+from motionveil.batch.paths import plan
 from motionveil.pipeline.runner import BatchProgress, OnProgress
 from motionveil.rendering.areas import Rectangle
+from motionveil_bench.copies.presets import get_preset
 
 from ..conftest import textured
 from .test_obfuscation import read, write

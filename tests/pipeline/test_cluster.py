@@ -9,11 +9,11 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
+from motionveil.pipeline.workers import RayTasks
 
 from motionveil import DependencyError
-from motionveil.outputs.output_paths import plan
-from motionveil.pipeline.batch import run_batch
-from motionveil.pipeline.workers import RayTasks
+from motionveil.batch.batch import run_batch
+from motionveil.batch.paths import plan
 
 from .test_batch_faults import SETTINGS, begin, entries, films, linux, videos, wait_for
 

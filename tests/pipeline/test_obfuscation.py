@@ -9,17 +9,20 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from motionveil.obfuscation.obfuscators import Selective
 
 import motionveil
 from motionveil import drawing
 from motionveil._core.errors import OptionError, OutputError, TemplateError
 from motionveil._core.types import Frames, UInt8Array, VideoInfo
+from motionveil.batch.paths import output_for, plan
 from motionveil.fillers import MotionNoise
 from motionveil.flow import DISFlow
-from motionveil.obfuscation.obfuscators import Selective
-from motionveil.obfuscation.presets import PRESETS
-from motionveil.outputs.output_paths import output_for, plan
-from motionveil.selective.saliency import TemplateSaliency
+from motionveil.networks.features import DescriptorGrid
+from motionveil.pipeline.runner import Progress
+from motionveil.selective.method import TemplateSaliency
+from motionveil.video.source import Source
+from motionveil_bench.copies.presets import PRESETS
 
 from ..conftest import BRIGHT, BrightnessExtractor, ConstantFlow, clips_of, textured
 
@@ -71,7 +74,7 @@ def test_what_is_salient_is_replaced_and_the_rest_is_bit_exact(video: Path, meth
 
 
 def test_progress_and_record_and_preview(video: Path, method: Selective, tmp_path: Path) -> None:
-    seen: list[motionveil.Progress] = []
+    seen: list[Progress] = []
     result = motionveil.obfuscate_video(
         video, tmp_path / "out.mp4", obfuscator=method, preview=True, record=True, on_progress=seen.append
     )
@@ -122,7 +125,7 @@ def test_a_folder_in_a_folder_out(tmp_path: Path, method: Selective, rng: np.ran
 
 def test_an_error_in_the_middle_leaves_nothing(video: Path, tmp_path: Path) -> None:
     class Breaks(BrightnessExtractor):
-        def __call__(self, frames: Frames) -> motionveil.DescriptorGrid:
+        def __call__(self, frames: Frames) -> DescriptorGrid:
             if self.calls == 3:
                 raise OptionError("enough")
             return super().__call__(frames)
@@ -136,7 +139,7 @@ def test_an_error_in_the_middle_leaves_nothing(video: Path, tmp_path: Path) -> N
 
 
 def test_an_interrupt_in_the_middle_leaves_nothing(video: Path, method: Selective, tmp_path: Path) -> None:
-    def interrupt(progress: motionveil.Progress) -> None:
+    def interrupt(progress: Progress) -> None:
         raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
@@ -221,12 +224,12 @@ def test_the_record_tells_of_a_seed_inside_an_obfuscator(video: Path, tmp_path: 
 def test_a_live_source_ends_with_an_interrupt_and_is_kept(
     video: Path, method: Selective, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def live(self: motionveil.Window, source: object, **options: object) -> motionveil.Source:
+    def live(self: motionveil.Window, source: object, **options: object) -> Source:
         reader = motionveil.open_source(video, clip_length=4)
         reader.info = replace(reader.info, is_live=True)
         return reader
 
-    def interrupt(progress: motionveil.Progress) -> None:
+    def interrupt(progress: Progress) -> None:
         if progress.done == 8:
             raise KeyboardInterrupt
 

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from motionveil.pipeline.people_list import list_people, write_people
 
 from motionveil._core.errors import MotionveilError
 from motionveil.cli.root import run
-from motionveil.pipeline.people_list import list_people, sheet_of, write_people
+from motionveil.pipeline.people import sheet_of
 
 from ..analysis import world
 from .test_obfuscation import write

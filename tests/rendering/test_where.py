@@ -12,9 +12,10 @@ import motionveil
 from motionveil import drawing
 from motionveil._core.errors import OptionError
 from motionveil._core.types import UInt8Array
-from motionveil.cli.obfuscate import AREA, PERSON
+from motionveil.pipeline.methods import build_obfuscator
 from motionveil.rendering.areas import Polygon, Rectangle, Shape
 from motionveil.rendering.selection import Pick, Selection, Where
+from motionveil.scene.scene import AREA, PERSON
 
 from ..cli.test_commands import Run, complaint, run
 from ..conftest import clips_of, textured
@@ -71,7 +72,7 @@ def test_no_network_is_loaded_where_none_is_needed(monkeypatch: pytest.MonkeyPat
     for where in (Where(whole_frame=True), Where(hide=(), areas=(LEFT,))):
         assert len([*motionveil.obfuscate_frames([np.zeros((*SIZE, 3), np.uint8)], where=where)]) == 1
     with pytest.raises(TypeError):
-        motionveil.build_obfuscator(where=Where(areas=(LEFT,)))
+        build_obfuscator(where=Where(areas=(LEFT,)))
 
 
 def test_what_hides_nothing_is_refused() -> None:
@@ -84,7 +85,7 @@ def test_what_hides_nothing_is_refused() -> None:
         with pytest.raises(OptionError):
             Where(**wrong)
     with pytest.raises(OptionError, match="either"):
-        motionveil.build_obfuscator(hide="head", where=Where())
+        build_obfuscator(hide="head", where=Where())
 
 
 @pytest.mark.parametrize(

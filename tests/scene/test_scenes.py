@@ -13,8 +13,11 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil import InputError, OptionError, OutputError, Progress, Scene, Where, Window
+from motionveil import InputError, OptionError, OutputError, Scene, Where, Window
 from motionveil.networks.engine.openvino import OpenVINONetwork
+from motionveil.pipeline.methods import build_obfuscator
+from motionveil.pipeline.runner import Progress
+from motionveil.video import probe
 
 from ..analysis.world import BLUE, RED, ColourNetworks, covered, film, pixels_of, scene_of, written
 from ..cli.test_commands import Run, complaint, run
@@ -87,7 +90,7 @@ def test_a_scene_of_a_part_does_not_fit_the_whole(video: Path) -> None:
 @pytest.mark.parametrize("filler", ["stand_in", "solid", "inpaint", "static_noise"])
 def test_the_result_does_not_depend_on_hidden_pixels(filler: str, rng: np.random.Generator) -> None:
     frames = np.stack([np.roll(each, t, axis=1) for t, each in enumerate(film(25, (RED, lambda t: 30 + 2 * t)))])
-    method = motionveil.build_obfuscator(scene=scene_of(frames), filler=filler, seed=1)
+    method = build_obfuscator(scene=scene_of(frames), filler=filler, seed=1)
     (first,) = method.explain(clips_of(frames))
     is_covered = np.asarray(first.opacity)[..., None] > 0
     (second,) = method.stream(clips_of(np.where(is_covered, rng.integers(0, 256, frames.shape, np.uint8), frames)))
@@ -180,9 +183,9 @@ def test_the_projection_of_360_degree_video_is_kept(cases_dir: Path, tmp_path: P
     source, where = cases_dir / "29_spherical_seam.mp4", Where(whole_frame=True)
     for name in ("out.mp4", "out.mov"):
         result = motionveil.obfuscate_video(source, tmp_path / name, where=where, window=Window(end=0.2))
-        assert motionveil.probe(result.target).is_spherical
+        assert probe(result.target).is_spherical
         assert len(read(result.target)[0]) == 5
-    assert not motionveil.probe(cases_dir / "27_four_frames.mp4").is_spherical
+    assert not probe(cases_dir / "27_four_frames.mp4").is_spherical
 
 
 @pytest.mark.data

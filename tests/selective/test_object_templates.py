@@ -14,16 +14,10 @@ from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import Frames, Point, UInt8Array
 from motionveil.cli.template import show
 from motionveil.networks.features import DescriptorGrid
-from motionveil.obfuscation.methods import build_obfuscator
-from motionveil.obfuscation.networks import Networks
-from motionveil.selective.templates import (
-    Template,
-    TemplateLibrary,
-    built_in_library,
-    is_vague,
-    make_object_template,
-    saliency_maps,
-)
+from motionveil.pipeline.methods import build_obfuscator
+from motionveil.pipeline.networks import Networks
+from motionveil.selective.method import saliency_maps
+from motionveil.selective.templates import Template, TemplateLibrary, built_in_library, is_vague, make_object_template
 
 from ..conftest import clips_of
 

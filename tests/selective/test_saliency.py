@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
+from motionveil.selective.saliency import opacity_curve
 
 from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import Point
 from motionveil.networks.features import DescriptorGrid
-from motionveil.selective.saliency import opacity_curve
-from motionveil.selective.templates import Template, clamped_cosines, combine, saliency_maps, to_frame
+from motionveil.selective.method import saliency_maps, to_frame
+from motionveil.selective.templates import Template, clamped_cosines, combine
 
 from ..conftest import BRIGHT, DARK, BrightnessExtractor
 

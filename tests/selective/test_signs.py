@@ -18,9 +18,10 @@ from motionveil._core.errors import TemplateError
 from motionveil._core.types import Clip, Part, UInt8Array
 from motionveil.analysis.people import PeopleFinder
 from motionveil.networks.features import SIGNS_PATH, SignsEncoder
-from motionveil.obfuscation.methods import build_obfuscator
+from motionveil.pipeline.methods import build_obfuscator
 from motionveil.scene.scene import SIGNS
-from motionveil.selective.templates import GROUPS, Template, built_in_library, check_fingerprints, saliency_maps
+from motionveil.selective.method import saliency_maps
+from motionveil.selective.templates import GROUPS, Template, built_in_library, check_fingerprints
 
 from ..conftest import textured
 

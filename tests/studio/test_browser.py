@@ -7,7 +7,6 @@ from typing import Any
 
 import numpy as np
 import pytest
-
 from motionveil.pipeline.settings_file import area_from
 
 from ..pipeline.test_obfuscation import write

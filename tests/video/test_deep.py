@@ -9,13 +9,13 @@ import av
 import numpy as np
 import numpy.typing as npt
 import pytest
+from motionveil.obfuscation.obfuscators import Selective
 
 import motionveil
 from motionveil._core.errors import InputError, OptionError
 from motionveil._core.types import Colours, UInt16Array
 from motionveil.fillers import Filler, MotionNoise, SolidColour
 from motionveil.flow import DISFlow
-from motionveil.obfuscation.obfuscators import Selective
 from motionveil.rendering.areas import Rectangle
 from motionveil.video import Encoding, VideoWriter, cover, open_source, probe
 from motionveil.video.colour import HLG, PQ, hlg_to_scene, nits_to_pq, pq_to_nits, scene_to_hlg, to_deep

@@ -9,9 +9,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-
-from motionveil.outputs.output_paths import output_for, plan
 from motionveil.outputs.run_manifest import make_record, source_digest
+
+from motionveil.batch.paths import output_for, plan
 from motionveil.video import VideoWriter, open_source, source_name
 from motionveil.video.files import is_numbered
 from motionveil.video.writer import Target, numbered_name

@@ -14,7 +14,7 @@ from PIL import ExifTags, Image
 
 from motionveil._core.errors import InputError, OptionError, TruncatedError
 from motionveil._core.types import Clip, UInt8Array, VideoInfo
-from motionveil.outputs.output_paths import output_for
+from motionveil.batch.paths import output_for
 from motionveil.video import Encoding, VideoWriter, open_source, probe, read_contents, read_picture
 from motionveil.video.colour import to_xyz
 from motionveil.video.heif import assembled, encode_heic, read_properties, upright

@@ -161,7 +161,8 @@ import resource, signal, sys
 from fractions import Fraction
 import numpy as np
 from motionveil._core.errors import OutputError
-from motionveil._core.types import Clip, VideoInfo
+from motionveil._core.types import Clip
+from motionveil._core.types import VideoInfo
 from motionveil.video import VideoWriter
 signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell may have switched it off

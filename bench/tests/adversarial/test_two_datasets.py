@@ -12,7 +12,8 @@ import numpy as np
 import pytest
 
 from bench.tests.datasets.test_pa_hmdb51 import USUAL, vispr, write_all
-from motionveil import Clip, Encoding, OptionError, VideoInfo, VideoWriter
+from motionveil import Clip, Encoding, OptionError, VideoWriter
+from motionveil._core.types import VideoInfo
 from motionveil_bench.adversarial.learner import Instance
 from motionveil_bench.datasets.procedural import make
 from motionveil_bench.datasets.vispr import ALL

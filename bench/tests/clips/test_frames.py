@@ -14,7 +14,8 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import Clip, InputError, VideoInfo, VideoWriter, open_source
+from motionveil import Clip, InputError, VideoWriter, open_source
+from motionveil._core.types import VideoInfo
 from motionveil_bench.arrays import UInt8Array
 from motionveil_bench.clips import frames as module
 from motionveil_bench.clips.frames import FrameStore, Look, write_clips

@@ -9,23 +9,16 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import (
-    PRESETS,
-    FeatureExtractor,
-    OptionError,
-    Selective,
-    Template,
-    TemplateError,
-    TemplateLibrary,
-    ViTEncoder,
-    Where,
-    built_in_library,
-)
+from motionveil import OptionError, Selective, TemplateLibrary, ViTEncoder, Where
+from motionveil._core.errors import TemplateError
+from motionveil.networks.features import FeatureExtractor
+from motionveil.selective.templates import Template, built_in_library
 from motionveil_bench.arrays import UInt8Array
 from motionveil_bench.copies import libraries
 from motionveil_bench.copies.libraries import check_hidden, read_library, spread
 from motionveil_bench.copies.obfuscations import Obfuscation, get_obfuscation
 from motionveil_bench.copies.preparation import Preparation
+from motionveil_bench.copies.presets import PRESETS
 from motionveil_bench.copies.selections import read_selective
 from motionveil_bench.datasets.procedural import Procedural, make
 

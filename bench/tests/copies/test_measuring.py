@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from motionveil import InputError, NoiseStatistics, OptionError
-from motionveil.noise import statistics_of
+from motionveil.selective.method import statistics_of
 from motionveil_bench.copies.measuring import dataset_statistics, overlaps
 
 

@@ -9,7 +9,8 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import IidNoise, InputError, OptionError, Selective, open_source
+from motionveil import InputError, OptionError, Selective, open_source
+from motionveil.selective.method import IidNoise
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation
 from motionveil_bench.copies.preparation import Preparation
 from motionveil_bench.copies.selections import External, counterpart, read_selective

@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from motionveil import PRESETS, WEIGHTS, InputError, OptionError, WeightsError, Where
+from motionveil import InputError, OptionError, WeightsError, Where
+from motionveil.networks.weights import WEIGHTS
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation
 from motionveil_bench.copies.preparation import Preparation
+from motionveil_bench.copies.presets import PRESETS
 from motionveil_bench.copies.selections import External, read_selective, selective_table
 from motionveil_bench.models import ATTACKERS, NETWORKS
 from motionveil_bench.protocols.experiment import Experiment, TrainingRun

@@ -14,10 +14,11 @@ import pytest
 from click.testing import CliRunner
 from filelock import FileLock
 
-from motionveil import PRESETS, DependencyError, OptionError, OutputError
+from motionveil import DependencyError, OptionError, OutputError
 from motionveil_bench.cli.command import command
 from motionveil_bench.copies import preparation
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS
+from motionveil_bench.copies.presets import PRESETS
 from motionveil_bench.copies.selections import read_selective
 from motionveil_bench.datasets.procedural import Procedural
 from motionveil_bench.protocols import searching

@@ -14,8 +14,8 @@ from matplotlib.container import BarContainer
 from matplotlib.figure import Figure
 from PIL import Image
 
-from motionveil import PRESETS
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS
+from motionveil_bench.copies.presets import PRESETS
 from motionveil_bench.datasets import DATASETS
 from motionveil_bench.learned import LEARNED_METHODS
 from motionveil_bench.models import ATTACKERS, NETWORKS

@@ -7,7 +7,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import DescriptorGrid, Frames, Picture, FlowEstimator, Point, Template, WeightsError, imaging
+from motionveil import WeightsError, imaging
+from motionveil._core.types import Frames, Picture, Point
+from motionveil.flow.motion import FlowEstimator
+from motionveil.networks.features import DescriptorGrid
+from motionveil.selective.templates import Template
 from motionveil_bench.arrays import Float32Array, UInt8Array
 from motionveil_bench.learned import build_degradation, save_learned
 from motionveil_bench.report import Sheet, sheets

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from motionveil import imaging
-from motionveil._core.types import Float32Array, UInt8Array
 from motionveil._core.planar import planes_of, rgb_of
+from motionveil._core.types import Float32Array, UInt8Array
 
 from ..conftest import textured
 
