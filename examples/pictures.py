@@ -13,7 +13,7 @@ import numpy.typing as npt
 from PIL import Image
 
 import motionveil
-from motionveil import drawing, imaging
+from motionveil import drawing
 from motionveil.pipeline.methods import build_obfuscator
 
 IMAGES = Path(__file__).resolve().parent.parent / "docs" / "images"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import re
 import subprocess
 import sys
@@ -13,33 +14,29 @@ import motionveil
 import motionveil_bench
 
 from .architecture import check_imports, imports_in, modules_of, part_of
-from .golden.make_public_names import TARGET, public_names
 
 SOURCE = Path(motionveil.__file__).parents[1]
 
 WRITTEN = re.compile(r"(?<![\w.])print\(|click\.s?echo\(|click\.secho\(|sys\.std(out|err)\.write")
 LAYERS = [
     {"_core"},
-    {"ops"},
+    {"imaging"},
     {"drawing", "networks", "video", "scene"},
     {"flow"},
-    {"selective", "noise"},
-    {"analysis", "rendering"},
-    {"fillers"},
-    {"obfuscation"},
-    {"outputs"},
+    {"rendering"},
+    {"selective"},
+    {"analysis", "fillers"},
+    {"settings"},
     {"pipeline"},
-    {"audit"},
-    {"studio"},
+    {"audit", "batch", "studio"},
     {"cli"},
-    {"__main__", "commands"},
+    {"__main__"},
 ]
 """A module imports from layers above its own in this list, or from its own part."""
 
 ALLOWED = {
     "av": {"video"},
     "openvino": {"networks"},
-    "cv2": {"ops", "flow", "drawing", "video", "audit", "scene", "analysis", "rendering", "fillers"},
     "PIL": {"video"},
     "simplejpeg": {"video"},
     "click": {"cli"},
@@ -49,14 +46,14 @@ ALLOWED = {
     "socket": {"studio"},
     "starlette": {"studio"},
     "uvicorn": {"studio"},
-    "torch": {"networks", "ops", "audit"},
+    "torch": {"networks"},
     "transformers": {"networks"},
     "motionveil_bench": set(),
-    "ray": {"pipeline"},
-    "sqlite3": {"outputs", "scene"},
+    "ray": {"_core"},
+    "sqlite3": {"batch", "scene"},
     "scipy": {"analysis"},
 }
-"""Library → the only parts that may import it. (`video` resizes while it reads, before there is a clip.)"""
+"""Library → the only parts that may import it."""
 
 
 MODULES = modules_of(motionveil)
@@ -101,7 +98,7 @@ import sys
 sys.modules["torch"] = None
 from motionveil import *
 try:
-    read_checkpoint("a")
+    ViTEncoder("dino_vits8", weights=sys.executable)
 except DependencyError as error:
     print(error)
 """
@@ -110,6 +107,12 @@ except DependencyError as error:
     assert done.stderr == ""
 
 
-def test_public_names_and_signatures_change_on_purpose_only() -> None:
-    """After an intended change: python -m tests.golden.make_public_names, and a line in the changelog."""
-    assert public_names().splitlines() == TARGET.read_text("utf-8").splitlines()
+def test_few_public_names() -> None:
+    assert len(dir(motionveil)) <= 35
+    assert all(getattr(motionveil, name).__doc__ for name in dir(motionveil))
+
+
+def test_functions_are_short() -> None:
+    nodes = ((path.name, node) for path in MODULES for node in ast.walk(ast.parse(path.read_text("utf-8"))))
+    functions = [(name, node) for name, node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
+    assert not [(name, each.name) for name, each in functions if (each.end_lineno or 0) - each.lineno >= 60]

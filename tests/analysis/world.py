@@ -18,8 +18,8 @@ from motionveil.rendering.selection import Selection, Where
 from motionveil.scene.scene import PERSON, Detection, cropped
 from motionveil.scene.storage import Description, Scene
 from motionveil.selective.templates import Template
+from motionveil.settings import Settings
 from motionveil.video import Encoding, VideoWriter
-from motionveil_bench.copies.presets import Preset
 
 from ..conftest import clips_of, textured
 
@@ -73,12 +73,11 @@ class ColourNetworks(Networks):
 
     def __init__(self, finder: ColourFinder | None = None) -> None:
         super().__init__()
-        self.finder = finder or ColourFinder()
+        self.colours = finder or ColourFinder()
+        self.finder: Any = lambda *_, **__: self.colours
 
-    def analyser(
-        self, labels: Collection[str], templates: Sequence[Template], preset: Preset | None = None
-    ) -> Analyser:
-        return analyser_of(self.finder)
+    def analyser(self, labels: Collection[str], templates: Sequence[Template], settings: Settings) -> Analyser:
+        return replace(analyser_of(self.colours), things=super().analyser(labels, templates, settings).things)
 
 
 def analyser_of(finder: Any = None, **options: Any) -> Analyser:

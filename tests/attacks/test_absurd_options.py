@@ -33,31 +33,17 @@ TEXTS = (
     "static_noise:grain=abc", "resample:interpolation=1", "é" * 3000,
 )  # fmt: skip
 BASES: dict[str, tuple[str, ...]] = {
-    "obfuscate": ("a.png", "-o", "out.png", "--overwrite", "--short-side", "128"),
+    "obfuscate": ("a.png", "-o", "out.png", "--overwrite"),
+    "selective": ("a.png", "-o", "out.png", "--overwrite", "--short-side", "56"),
     "analyse": ("a.png", "-o", "a.scene", "--overwrite"),
     "people": ("a.png", "-o", "people.png", "--overwrite"),
-    "saliency": ("a.png", "-o", "maps", "--overwrite", "--short-side", "128"),
-    "export": ("a.png", "-o", "steps", "--overwrite", "--what", "mask", "--short-side", "128"),
+    "export": ("none.scene", "-o", "a.csv", "--overwrite"),
     "audit": ("a.png", "none.png", "-o", "report", "--overwrite"),
-    "template add": (
-        "x",
-        "--features",
-        "parts",
-        "--image",
-        "a.png",
-        "--point",
-        "5,5",
-        "--overwrite",
-        "--short-side",
-        "128",
-    ),
-    "template find": ("hair", "--image", "a.png", "--overwrite"),
-    "template show": ("hair", "--image", "a.png", "--overwrite", "--short-side", "128"),
+    "template add": ("x", "--image", "a.png", "--point", "5,5", "--overwrite", "--short-side", "56"),
+    "template show": ("hair", "--image", "a.png", "--overwrite"),
     "template remove": ("x",),
-    "template import": ("none.safetensors",),
     # What is missing is said before a server starts.
     "studio": ("missing.mp4", "--no-browser", "--workspace", "work"),
-    "template export": ("x.safetensors", "--overwrite"),
     "weights import": ("a.png",),
     "bench run": ("e.toml", "--root", "root", "--dry-run"),
     "bench learn": ("e.toml", "--root", "root", "-o", "learned", "--dry-run"),
@@ -65,7 +51,7 @@ BASES: dict[str, tuple[str, ...]] = {
     "bench report": ("rows.jsonl", "-o", "report"),
     "bench data check": ("kth", "--root", "root"),
     "bench data statistics": ("kth", "--root", "root"),
-    "bench export": ("kth", "--root", "root", "-o", "steps"),
+    "bench apply": ("none.safetensors", "a.png", "-o", "out.png"),
     "bench saliency": ("kth", "--root", "root", "-o", "maps"),
     "bench data show": ("kth", "--root", "root", "-o", "page.html"),
 }
@@ -165,7 +151,7 @@ def test_some_absurd_values(call: Callable[..., tuple[int, str]]) -> None:
 
 
 def test_the_calls_are_right_without_it(call: Callable[..., tuple[int, str]]) -> None:
-    for name in ("obfuscate", "saliency", "export", "template add", "template show"):
+    for name in ("obfuscate", "selective", "analyse", "template show"):
         assert call(*name.split(), *BASES[name])[0] in (0, 1), name
 
 
@@ -179,15 +165,13 @@ def test_three_hundred_absurd_values(call: Callable[..., tuple[int, str]]) -> No
     [
         (("obfuscate", "a.png", "--start", "nan"), "--start"),
         (("obfuscate", "a.png", "--end", "1e400"), "--end"),
-        (("saliency", "a.png", "-o", "m", "--image-rate", "nan"), "--image-rate"),
+        (("analyse", "a.png", "--frame-rate", "nan"), "--frame-rate"),
         (("template", "add", "x", "--image", "a.png", "--point", "5,5", "--time", "inf"), "--time"),
         (("bench", "run", "e.toml", "--root", "root", "--threads", "99999999999"), "--threads"),
         (("bench", "run", "e.toml", "--root", "root", "--threads", "0"), "--threads"),
         (("bench", "run", "e.toml", "--root", "root", "--memory", "nan"), "--memory"),
         (("obfuscate", "a.png", "--filler", "motion_noise:grain=abc"), "grain='abc'"),
         (("obfuscate", "a.png", "--filler", "motion_noise:seed=3"), "--seed"),
-        (("export", "a.png", "-o", "x", "--filler", "motion_noise:seed=3"), "--seed"),
-        (("obfuscate", "a.png", "--grain", "5", "--filler", "motion_noise:grain=4"), "grain is given"),
     ],
 )
 def test_one_sentence_names_what_is_wrong(

@@ -64,7 +64,7 @@ def test_damaged_jpeg_on_the_command_line(run: Run, tmp_path: Path, rng: np.rand
     data = cv2.imencode(".jpg", rng.integers(0, 256, (240, 320, 3), np.uint8))[1].tobytes()
     (tmp_path / "a.jpg").write_bytes(damaged(data))
     assert "is damaged" in complaint(run("obfuscate", tmp_path / "a.jpg", "--strict"))
-    code, _, err = run("obfuscate", tmp_path / "a.jpg", "-q", "--short-side", "64")
+    code, _, err = run("obfuscate", tmp_path / "a.jpg", "-q")
     assert code == 0
     assert err.count("is damaged") == 1
 
@@ -73,7 +73,7 @@ def test_damaged_tags_do_not_matter(run: Run, tmp_path: Path, rng: np.random.Gen
     data = cv2.imencode(".jpg", rng.integers(0, 256, (240, 320, 3), np.uint8))[1].tobytes()
     tags = b"Exif\0\0II*\0\x08\0\0\0\x05\0"  # five entries, of which none follows
     (tmp_path / "a.jpg").write_bytes(data[:2] + b"\xff\xe1" + struct.pack(">H", len(tags) + 2) + tags + data[2:])
-    code, _, err = run("obfuscate", tmp_path / "a.jpg", "-q", "--short-side", "64")
+    code, _, err = run("obfuscate", tmp_path / "a.jpg", "-q")
     assert (code, err) == (0, "")
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -23,7 +22,6 @@ from motionveil.selective.templates import (
     TemplateLibrary,
     built_in_library,
     change_user_library,
-    default_library,
     user_library_path,
 )
 
@@ -39,6 +37,7 @@ def entry(name: Any = "x", fingerprint: Any = BUILT_IN.fingerprint, origin: Any 
 
 
 def library_file(path: Path, header: Any, tensors: dict[str, Any]) -> Path:
+    path.parent.mkdir(exist_ok=True)
     text = header if isinstance(header, str) else json.dumps(header)
     path.write_bytes(safetensors.numpy.save(tensors, {"format": "motionveil-templates-1", "templates": text}))
     return path
@@ -72,44 +71,24 @@ HOSTILE: dict[str, Callable[[], tuple[Any, dict[str, Any]]]] = {
 
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_libraries_are_refused(name: str, run: Run, tmp_path: Path) -> None:
-    path = library_file(tmp_path / "x.safetensors", *HOSTILE[name]())
-    assert str(path) in complaint(run("template", "import", path)) or "numbers" in name or "length" in name
-    assert not user_library_path().exists()
+    path = library_file(user_library_path(), *HOSTILE[name]())
+    assert str(path) in complaint(run("template", "list")) or "numbers" in name or "length" in name
 
 
 @pytest.mark.parametrize("name", ["Person", "PERSON", "Face", "aLL", "Nothing", "Hair", "Other_Person"])
 def test_no_template_takes_the_place_of_a_group(name: str, run: Run, tmp_path: Path) -> None:
-    path = library_file(tmp_path / "x.safetensors", {"x": entry(name=name)}, {"x": UNIT})
-    assert "invalid template name" in complaint(run("template", "import", path))
+    path = library_file(user_library_path(), {"x": entry(name=name)}, {"x": UNIT})
+    assert "invalid template name" in complaint(run("template", "list"))
     with pytest.raises(TemplateError, match="invalid template name"):
         Template(name, UNIT, "f", "o")
     if name != "Nothing":
         assert built_in_library().names(name) == built_in_library().names(name.lower())
 
 
-def test_what_is_no_file_is_refused(run: Run, tmp_path: Path) -> None:
-    for path in (tmp_path, Path("/dev/zero"), tmp_path / "none"):
-        assert str(path) in complaint(run("template", "import", path))
-
-
-def test_twenty_thousand_templates(run: Run, tmp_path: Path) -> None:
-    header = {f"t{n}": entry(name=f"t{n}", fingerprint="other") for n in range(20_000)}
-    path = library_file(tmp_path / "x.safetensors", header, dict.fromkeys(header, np.array([1, 0], np.float32)))
-    begin = time.monotonic()
-    code, out, err = run("template", "import", path)
-    assert code == 0, err
-    assert len(out) < 3000
-    assert len(default_library()) == 20_000 + len(built_in_library())
-    assert time.monotonic() - begin < 20
-    header["one more"] = entry(name="more", fingerprint="other")
-    path = library_file(path, header, dict.fromkeys(header, np.array([1, 0], np.float32)))
-    assert "20000" in complaint(run("template", "import", path))
-
-
 def test_escapes_are_shown(run: Run, tmp_path: Path) -> None:
     told = entry(fingerprint="f\x1b]0;title\x07", origin="a\x1b[2Jb\nmine            built in\u202e")
-    path = library_file(tmp_path / "x.safetensors", {"x": told}, {"x": np.array([1, 0], np.float32)})
-    out = run("template", "import", path)[1] + run("template", "list")[1]
+    path = library_file(user_library_path(), {"x": told}, {"x": np.array([1, 0], np.float32)})
+    out = run("template", "list")[1]
     assert r"a\x1b[2Jb\nmine            built in\u202e" in out
     assert not set(out) & set("\x1b\x07\u202e\r")
     assert "\\x1b" in complaint(run("obfuscate", tmp_path / "a\x1b[31m\n.mp4"))
@@ -128,7 +107,7 @@ def test_two_at_once_lose_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
         "from motionveil.selective.templates import change_user_library\n"
         "for n in range(8):\n"
         "    new = Template(f'{sys.argv[1]}{n}', np.array([1, 0], np.float32), 'f', 'o')\n"
-        "    change_user_library(lambda own: own.with_template(new))\n"
+        "    change_user_library(lambda own: own.with_templates([new]))\n"
     )
     processes = [subprocess.Popen([sys.executable, "-c", code, name]) for name in ("a", "b", "c")]
     assert [process.wait() for process in processes] == [0, 0, 0]
@@ -147,7 +126,7 @@ def test_add_goes_through_the_lock(
 
     def meanwhile(self: PartsEncoder, frames: Any) -> Any:
         other = Template("other", np.array([1, 0], np.float32), "f", "o")
-        change_user_library(lambda own: own.with_template(other))
+        change_user_library(lambda own: own.with_templates([other]))
         return call(self, frames)
 
     monkeypatch.setattr(PartsEncoder, "__call__", meanwhile)

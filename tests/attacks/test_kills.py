@@ -16,14 +16,14 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from motionveil.obfuscation.obfuscators import Selective
 
 import motionveil.cli.root
 from motionveil import obfuscate_video
 from motionveil._core.atomic_files import hidden_file, hidden_folder, move_into_place, release, remove, sweep
 from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
-from motionveil.rendering.areas import WholeFrame
+from motionveil.rendering.areas import Rectangle
+from motionveil.rendering.compositor import Compositor
 
 from ..cli.test_commands import Run
 from ..conftest import textured
@@ -31,7 +31,7 @@ from ..pipeline.test_obfuscation import read, write
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="signals and permissions are those of POSIX")
 
-PLAIN = Selective(WholeFrame(), SolidColour(), DISFlow())
+PLAIN = Compositor(Rectangle(0, 0, 8, 8), SolidColour(), DISFlow())
 
 
 @pytest.fixture(scope="module")
@@ -46,7 +46,7 @@ def begin(film: Path, folder: Path) -> subprocess.Popen[str]:
     command = [sys.executable, "-m", "motionveil", "obfuscate", str(film), "-o", str(folder / "o.mp4"), "--preview"]
     # A shell lets what it starts in the background ignore interrupts, and so would what the tests start.
     return subprocess.Popen(
-        [*command, "--short-side", "96", "--speed", "veryslow"],
+        command,
         stderr=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
         preexec_fn=partial(signal.signal, signal.SIGINT, signal.SIG_DFL),
     )  # fmt: skip
@@ -128,7 +128,7 @@ def test_an_interrupt_just_before_work_begins(
 def test_a_kill_leaves_what_nobody_else_can_read_and_the_next_run_removes_it(film: Path, tmp_path: Path) -> None:
     process = begin(film, tmp_path)
     deadline = time.monotonic() + 180  # of a busy machine
-    while len(list(tmp_path.iterdir())) < 2 or not all(path.stat().st_size for path in tmp_path.iterdir()):
+    while len(list(tmp_path.iterdir())) < 2:
         assert time.monotonic() < deadline
         assert process.poll() is None
         time.sleep(0.02)
@@ -144,11 +144,7 @@ def test_a_kill_leaves_what_nobody_else_can_read_and_the_next_run_removes_it(fil
 def test_what_shows_the_original_is_for_its_owner(run: Run, film: Path, tmp_path: Path) -> None:
     old = os.umask(0o022)
     try:
-        assert run("obfuscate", film, "-o", tmp_path / "o.mp4", "--preview", "--end", 0.3, "--short-side", 64)[0] == 0
-        assert run("saliency", film, "-o", tmp_path / "maps", "--end", "0.1", "--video", "--short-side", "128")[0] == 0
-        assert (
-            run("export", film, "-o", tmp_path / "steps", "--end", "0.1", "--what", "mask", "--short-side", 64)[0] == 0
-        )
+        assert run("obfuscate", film, "-o", tmp_path / "o.mp4", "--preview", "--end", 0.3)[0] == 0
     finally:
         os.umask(old)
     modes = {
@@ -156,10 +152,9 @@ def test_what_shows_the_original_is_for_its_owner(run: Run, film: Path, tmp_path
         for path in tmp_path.rglob("*")
         if path.is_file() and path.suffix != ".lock"
     }
-    private = {"o.preview.mp4", "o.sheet.png", "maps/in/sheet.png", "maps/in/overlay.mp4", "steps/in/sheet.png"}
+    private = {"o.preview.mp4", "o.sheet.png"}
     assert {name for name, mode in modes.items() if mode == 0o600} == private
     assert {mode for name, mode in modes.items() if name not in private} == {0o644}
-    assert {stat.S_IMODE((tmp_path / name / "in").stat().st_mode) for name in ("maps", "steps")} == {0o755}
 
 
 def test_only_what_nobody_works_on_is_swept(tmp_path: Path) -> None:

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from motionveil.obfuscation.obfuscators import Selective
 
 from motionveil import obfuscate_video
 from motionveil._core.errors import InputError
@@ -17,12 +16,13 @@ from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
 from motionveil.pipeline.runner import Progress, Window
 from motionveil.rendering.areas import Rectangle
+from motionveil.rendering.compositor import Compositor
 from motionveil.video import SourceFile
 
 from ..conftest import textured
 from ..pipeline.test_obfuscation import write
 
-CORNER = Selective(Rectangle(0, 0, 8, 8), SolidColour(), DISFlow())
+CORNER = Compositor(Rectangle(0, 0, 8, 8), SolidColour(), DISFlow())
 
 
 def films(folder: Path) -> tuple[Path, Path]:

@@ -61,7 +61,7 @@ def test_strange_names(name: str, suffix: str, run: Run, folder: Path) -> None:
 
 @pytest.mark.parametrize("pattern", ["%s%d.png", "a%sb%04d.png", "%%%03d.png", "%n%06d.jpg"])
 def test_patterns_with_other_signs(pattern: str, run: Run, folder: Path) -> None:
-    code, _, err = run("obfuscate", "in.mp4", "-o", f"images/{pattern}", "--no-record", *CORNER)
+    code, _, err = run("obfuscate", "in.mp4", "-o", f"images/{pattern}", *CORNER)
     assert code == 0, err
     begin, _, end = pattern.rpartition("%")
     number = "0" if end.startswith("d") else "0" * int(end[:2])
@@ -78,7 +78,7 @@ def test_numbered_images_in_the_working_folder_are_refused(pattern: str, run: Ru
 
 @pytest.mark.parametrize("name", ["%", "%s", "a%s.png", "x%99999d.png", "%0d.txt"])
 def test_names_with_percent_signs(name: str, run: Run, folder: Path) -> None:
-    code, _, err = run("obfuscate", "in.png", "-o", name, "--no-record", *CORNER)
+    code, _, err = run("obfuscate", "in.png", "-o", name, *CORNER)
     assert code in (0, 2), err
     assert "internal error" not in err
     assert code == 2 or (folder / name).exists()

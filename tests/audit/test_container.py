@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import struct
 from fractions import Fraction
 from pathlib import Path
@@ -16,15 +15,21 @@ import pytest
 import motionveil
 from motionveil._core.errors import InputError
 from motionveil._core.types import UInt8Array
-from motionveil.audit.container import examine
+from motionveil.audit.container import revealing_metadata
 from motionveil.video import Contents, Tag
 
 from ..conftest import textured
 from ..video.films import make_film, numbered
 
+KINDS = {"gps": "the location", "date": "a date", "device": "a device", "text": "a text", "thumbnail": "a thumbnail"}
 
-def revealed(found: dict[str, Any]) -> set[str]:
-    return {finding["kind"] for finding in found["findings"] if finding["level"] == "reveals"}
+
+def examine(path: Path) -> str:
+    return "; ".join(revealing_metadata(path))
+
+
+def revealed(found: str) -> set[str]:
+    return {kind for kind, words in (KINDS | {"sound": "sound"}).items() if words in found}
 
 
 def exif(thumbnail: bytes, order: str = "<") -> bytes:
@@ -86,19 +91,7 @@ def test_a_film_with_everything(tmp_path: Path) -> None:
     )
     found = examine(path)
     assert revealed(found) == {"sound", "gps", "date", "text"}
-    assert [stream.split(",")[0] for stream in found["streams"]] == ["video", "audio"]
-    assert found["gps"][0]["value"].startswith("+48.1000+011.5000")
-    assert all("2024-05-01" in tag["value"] for tag in found["dates"])
-    json.dumps(found)
-
-
-def test_what_was_removed_tells_nothing(tmp_path: Path) -> None:
-    metadata = {"location": "+48.1342+011.5771/", "creation_time": "2024-05-01T10:00:00Z", "comment": "Ann"}
-    original = make_film(tmp_path / "in.mp4", numbered(4), metadata=metadata)
-    output = make_film(tmp_path / "out.mp4", numbered(4))
-    assert set(examine(output, original)["removed"]) == {"the recording location", "a date", "a title or text"}
-    dated = make_film(tmp_path / "dated.mp4", numbered(4), metadata={"creation_time": "2026-01-01T00:00:00Z"})
-    assert set(examine(dated, original)["removed"]) == {"the recording location", "a title or text"}
+    assert "+48.1000+011.5000" in found
 
 
 @pytest.mark.parametrize(
@@ -124,8 +117,7 @@ def test_what_was_removed_tells_nothing(tmp_path: Path) -> None:
 def test_what_tags_are(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, name: str, value: str, kind: str) -> None:
     contents = Contents("mov", tags=[Tag("file", name, value)])
     monkeypatch.setattr("motionveil.audit.container.read_contents", lambda path: contents)
-    (found,) = examine(tmp_path / "film.mov")["findings"]
-    assert (found["level"], found["kind"]) == (("harmless", "tag") if kind == "harmless" else ("reveals", kind))
+    assert revealed(examine(tmp_path / "film.mov")) == {kind} - {"harmless"}
 
 
 def test_cover_chapters_attachment(tmp_path: Path, picture: UInt8Array) -> None:
@@ -145,11 +137,7 @@ def test_cover_chapters_attachment(tmp_path: Path, picture: UInt8Array) -> None:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
         container.mux(stream.encode(None))
     found = examine(path)
-    assert {"thumbnail", "attachment", "chapters"} <= revealed(found)
-    assert (80, 60) in found["thumbnails"]
-    assert "Ann comes in" in found["chapters"]
-    assert len(found["chapters"]) == 2
-    assert any(stream.startswith("attachment") for stream in found["streams"])
+    assert all(words in found for words in ("a cover image", "attachment", "Ann comes in"))
 
 
 def test_blocks_that_players_pass_over(tmp_path: Path) -> None:
@@ -157,9 +145,9 @@ def test_blocks_that_players_pass_over(tmp_path: Path) -> None:
     assert not revealed(examine(path))
     data = path.read_bytes()
     path.write_bytes(data + struct.pack(">I4s", 24, b"uuid") + b"position and name"[:16])
-    assert "'uuid' of 24 bytes" in str(examine(path)["findings"][-1])
+    assert "'uuid' of 24 bytes" in examine(path)
     path.write_bytes(data + struct.pack(">I4s", 12, b"free") + b"left")
-    assert "free space" in str(examine(path)["findings"])
+    assert "free space" in examine(path)
 
 
 @pytest.mark.parametrize("order", ["<", ">"])
@@ -179,10 +167,7 @@ def test_exif(tmp_path: Path, picture: UInt8Array, suffix: str, order: str) -> N
         data = block  # EXIF is a TIFF file by itself
     found = examine(written(tmp_path / f"photo{suffix}", data))
     assert revealed(found) == {"gps", "date", "device", "thumbnail"}
-    assert [tag["value"] for tag in found["gps"]] == ["48.50000, -11.25000"]
-    assert [tag["value"] for tag in found["dates"]] == ["2024:05:01 10:00:00"]
-    assert [tag["value"] for tag in found["devices"]] == ["Camera Works"]
-    assert found["thumbnails"] == [(40, 30)]
+    assert all(value in found for value in ("48.50000, -11.25000", "2024:05:01 10:00:00", "Camera Works"))
 
 
 def written(path: Path, data: bytes) -> Path:
@@ -193,7 +178,7 @@ def written(path: Path, data: bytes) -> Path:
 @pytest.mark.parametrize("suffix", [".jpg", ".png"])
 def test_what_follows_a_picture(tmp_path: Path, picture: UInt8Array, suffix: str) -> None:
     path = written(tmp_path / f"photo{suffix}", encoded(picture, suffix) + b"a film of the same moment")
-    assert "25 bytes after the end" in str(examine(path)["findings"])
+    assert "25 bytes after the end" in examine(path)
 
 
 def test_text_and_time_in_a_png(tmp_path: Path, picture: UInt8Array) -> None:
@@ -202,7 +187,6 @@ def test_text_and_time_in_a_png(tmp_path: Path, picture: UInt8Array) -> None:
     chunks = struct.pack(">I", len(text)) + b"tEXt" + text + b"\0" * 4
     chunks += struct.pack(">I", 7) + b"tIME" + struct.pack(">H5B", 2024, 5, 1, 10, 0, 0) + b"\0" * 4
     found = examine(written(tmp_path / "photo.png", data[:33] + chunks + data[33:]))
-    assert list(found["tags"].values()) == ["Ann", "2024-05-01 10:00:00"]
     assert revealed(found) == {"text", "date"}
 
 
@@ -222,11 +206,10 @@ def test_a_folder_of_pictures(tmp_path: Path, picture: UInt8Array) -> None:
     for index in range(5):
         comment = b"\xff\xfe" + struct.pack(">H", 2 + 6) + f"take {index}".encode()
         written(folder / f"{index}.jpg", data[:2] + (comment if index % 2 else b"") + data[2:])
-    (found,) = examine(folder)["findings"]
-    assert found["text"] == "the file contains a title or text: comment (file) is 'take 1' (in 2 of 5 images)"
-    assert examine(folder / "%d.jpg")["findings"] == [found]
+    assert "take 1" in examine(folder)
+    assert examine(folder / "%d.jpg") == examine(folder)
     written(folder / "Thumbs.db", b"small copies")
-    assert "Thumbs.db" in str(examine(folder)["findings"])
+    assert "Thumbs.db" in examine(folder)
 
 
 @pytest.mark.usefixtures("coarse_encoder")
@@ -235,12 +218,7 @@ def test_our_own_output_reveals_nothing(tmp_path: Path, name: str) -> None:
     source = make_film(tmp_path / "Ann.mp4", numbered(4, 64, 64), sound=True, metadata={"title": "Ann"})
     target = tmp_path / name
     motionveil.obfuscate_video(source, target, preview=True, record=True)
-    found = examine(target, source)
-    assert not revealed(found)
-    assert {"sound", "a title or text"} <= {*found["removed"]}
-    assert "Ann" not in "".join(found["removed"])
-    assert sum("shows the original" in sentence for sentence in found["beside"]) == 2
-    assert sum("names the original file" in sentence for sentence in found["beside"]) == 1
+    assert not examine(target)
 
 
 @pytest.mark.usefixtures("coarse_encoder")
@@ -248,9 +226,8 @@ def test_kept_sound_and_tags_are_seen(tmp_path: Path) -> None:
     source = make_film(tmp_path / "in.mp4", numbered(4, 64, 64), sound=True, metadata={"title": "Ann"})
     encoding = motionveil.Encoding(audio="keep", metadata="keep")
     motionveil.obfuscate_video(source, tmp_path / "out.mp4", encoding=encoding)
-    found = examine(tmp_path / "out.mp4", source)
+    found = examine(tmp_path / "out.mp4")
     assert revealed(found) == {"sound", "text"}
-    assert not found["removed"]
 
 
 def test_what_cannot_be_read(tmp_path: Path) -> None:

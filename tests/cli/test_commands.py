@@ -67,7 +67,7 @@ def test_obfuscate_with_no_options(run: Run, video: Path) -> None:
     target = video.with_name("in_veiled.mp4")
     assert str(target) in out
     assert read(target)[0].shape == (8, 64, 96, 3)
-    assert json.loads(target.with_name("in_veiled.mp4.json").read_text())["settings"]["preset"] == "secure"
+    assert json.loads(target.with_name("in_veiled.mp4.json").read_text())["num_frames"] == 8
 
 
 def test_obfuscate_several_into_a_folder(run: Run, video: Path, tmp_path: Path) -> None:
@@ -79,104 +79,42 @@ def test_obfuscate_several_into_a_folder(run: Run, video: Path, tmp_path: Path) 
     assert made == {"in.mp4", "in.mp4.json", "photo.jpg", "photo.jpg.json", ".motionveil.sqlite"}
 
 
-def test_options_reach_the_record(run: Run, video: Path, tmp_path: Path) -> None:
-    code, _, err = run(
-        "obfuscate", video, "-o", tmp_path / "o.mkv", "--hide", "hair, eyes", "--preset", "paper",
-        "--features", "parts", "--flow", "dis", "--codec", "ffv1",
-        "--thresholds", "0.1,0.3", "--margin", "0.02", "--hold", "0.5", "--keyframe-every", "4", "--grain", "9",
-        "--transport", "accumulated", "--short-side", "128", "--start", "0.04", "--end", "0.2", "--size", "48",
-    )  # fmt: skip
+def test_options_reach_the_manifest(run: Run, video: Path, tmp_path: Path) -> None:
+    options = (
+        "--hide hair,eyes --codec ffv1 --margin 0.02 --filler motion_noise:grain=9 --start 0.04 --end 0.2 --size 48"
+    )
+    code, _, err = run("obfuscate", video, "-o", tmp_path / "o.mkv", *options.split())
     assert code == 0, err
-    record = json.loads((tmp_path / "o.mkv.json").read_text())
-    coverage = record["settings"]["coverage"]
-    assert list(record["templates"]) == ["hair", "eyes"]
-    assert (coverage["thresholds"], coverage["margin"]) == ([0.1, 0.3], 0.02)
-    assert (coverage["hold"], coverage["keyframe_every"], coverage["combine"]) == (0.5, 4, "mean")
-    assert "grain=9" in record["settings"]["filler"]
-    assert "short_side=128" in record["settings"]["extractor"]
+    assert "faces identify people" in err
+    record = json.loads((tmp_path / "o.mkv.json").read_text())["settings"]
+    assert record["where"]["hide"] == ["hair", "eyes"]
+    assert (record["settings"]["margin"], record["settings"]["filler_options"]) == (0.02, {"grain": 9})
     frames, times = read(tmp_path / "o.mkv")
-    assert frames.shape == (4, 48, 72, 3)
-    assert times[0] == 0
+    assert (frames.shape, times[0]) == ((4, 48, 72, 3), 0)
 
 
-def test_saliency(run: Run, video: Path, tmp_path: Path) -> None:
-    code, out, err = run("saliency", video, "-o", tmp_path / "maps", "--attributes", "hair,eyes", "--video")
-    assert code == 0, err
-    assert "sheet.png" in out
-    folder = tmp_path / "maps" / "in"
-    assert {p.name for p in folder.iterdir()} == {"hair", "eyes", "sheet.png", "overlay.mp4", "settings.json"}
-    assert [p.name for p in sorted((folder / "hair").iterdir())] == [f"{t:06d}.png" for t in range(8)]
-    picture, _ = read(folder / "eyes" / "000003.png")
-    assert picture.shape == (1, 64, 96, 3)
-    assert "exists" in complaint(run("saliency", video, "-o", tmp_path / "maps"))
-    assert run("saliency", video, "-o", tmp_path / "maps", "--attributes", "leg", "--overwrite")[0] == 0
-    assert {p.name for p in folder.iterdir()} == {"leg", "sheet.png", "settings.json"}
+def test_the_published_method_repeats_with_a_seed(run: Run, video: Path, tmp_path: Path) -> None:
+    for name in ("a.mkv", "b.mkv"):
+        code, _, err = run("selective", video, "-o", tmp_path / name, "--seed", 1, "--short-side", 56, "--end", 0.1)
+        assert (code, "leaves part of the original visible" in err) == (0, True)
+    assert np.array_equal(read(tmp_path / "a.mkv")[0], read(tmp_path / "b.mkv")[0])
+    assert np.abs(read(tmp_path / "a.mkv")[0].astype(int) - read(video)[0][:3]).mean() > 3
 
 
-def test_saliency_goes_on_where_it_stopped(run: Run, video: Path, tmp_path: Path) -> None:
-    drawing.write_image(tmp_path / "photo.jpg", textured(64, 96, np.random.default_rng(0)))
-    call = ("-o", tmp_path / "maps", "--attributes", "hair", "--short-side", 128)
-    assert run("saliency", video, *call)[0] == 0
-    sheet = tmp_path / "maps" / "in" / "sheet.png"
-    before = sheet.stat().st_mtime_ns
-    assert "other settings" in complaint(run("saliency", video, *call[:2], "--attributes", "hair,eyes", "--resume"))
-    code, out, _ = run("saliency", video, tmp_path / "photo.jpg", *call, "--resume")
-    assert code == 0
-    assert "in  (already exists)" in out
-    assert sheet.stat().st_mtime_ns == before
-    assert (tmp_path / "maps" / "photo" / "hair" / "000000.png").exists()
-
-
-def test_export(run: Run, video: Path, tmp_path: Path) -> None:
-    call = (
-        "export",
-        video,
-        "-o",
-        tmp_path / "steps",
-        "--what",
-        "flow,noise,mask",
-        "--hide",
-        "hair",
-        "--short-side",
-        64,
-    )
-    code, out, err = run(*call, "--filler", "motion_noise:grain=8", "--flow-format", "npz", "--end", 0.1)
-    assert code == 0, err
-    assert "sheet.png" in out
-    folder = tmp_path / "steps" / "in"
-    wanted = {"flow", "flow_colours", "noise", "mask", "sheet.png", "settings.json"}
-    assert {p.name for p in folder.iterdir()} == wanted
-    assert json.loads((folder / "settings.json").read_text())["preset"]["filler_options"]["grain"] == 8
-    assert "exists" in complaint(run(*call))
-    assert "other settings" in complaint(run(*call, "--resume"))
-    again = run(*call, "--filler", "motion_noise:grain=8", "--flow-format", "npz", "--end", 0.1, "--resume")
-    assert "already exists" in again[1]
-    assert "depth" in complaint(run("export", video, "-o", tmp_path / "x", "--what", "depth"))
-
-
-def test_template_commands(run: Run, tmp_path: Path, rng: np.random.Generator) -> None:
-    picture = textured(192, 256, rng) // 3
-    picture[76:116, 180:220] = 250
-    drawing.write_image(tmp_path / "a.png", picture)
-    add = ("template", "add", "logo", "--features", "parts", "--image", tmp_path / "a.png", "--point", "200,96")
-    assert run(*add)[0] == 0
-    assert "omit --features" in complaint(run(*add, "--point", "1,5"))
-    assert "omit --features" in complaint(run(*add, "--not-point", "1,5"))
-    assert "exists" in complaint(
-        run("template", "show", "logo", "--image", tmp_path / "a.png", "-o", tmp_path / "a.png")
-    )
-    code, out, _ = run("template", "show", "logo", "--image", tmp_path / "a.png", "-o", tmp_path / "show.png")
-    assert code == 0
-    assert float(out.split("maximum similarity ")[1].split()[0]) > 0.8
-    assert read(tmp_path / "show.png")[0].shape[0] == 1
-    assert re.search(r"^logo +yours +parts +a.png at 200,96$", run("template", "list")[1], re.MULTILINE)
-    assert run("template", "export", tmp_path / "x.safetensors")[0] == 0
+def test_a_template_is_added_used_and_removed(run: Run, tmp_path: Path, rng: np.random.Generator) -> None:
+    picture, image = textured(192, 256, rng) // 3, tmp_path / "a.png"
+    picture[66:126, 170:230] = 250
+    drawing.write_image(image, picture)
+    assert run("template", "add", "logo", "--image", image, "--point", "200,96", "--short-side", 196)[0] == 0
+    assert "exists" in complaint(run("template", "show", "logo", "--image", image, "-o", image))
+    assert run("template", "show", "logo", "--image", image, "-o", tmp_path / "show.png")[0] == 0
+    assert re.search(r"^logo +dinov2.* a.png", run("template", "list")[1], re.MULTILINE)
+    assert run("obfuscate", image, "--hide", "logo", "--filler", "solid:colour=black")[0] == 0
+    (result,), _ = read(tmp_path / "a_veiled.png")
+    assert result[76:116, 180:220].max() == 0
+    assert np.array_equal(result[:, :100], picture[:, :100])
     assert run("template", "remove", "logo")[0] == 0
     assert "logo" in complaint(run("template", "remove", "logo"))
-    assert "built in" in complaint(run("template", "remove", "hair"))
-    assert run("template", "import", tmp_path / "x.safetensors")[0] == 0
-    assert "already exist" in run("template", "import", tmp_path / "x.safetensors")[1]
-    assert run("obfuscate", tmp_path / "a.png", "--hide", "logo")[0] == 0
 
 
 def test_template_refusals(run: Run, tmp_path: Path, rng: np.random.Generator) -> None:
@@ -194,8 +132,7 @@ def test_doctor(run: Run) -> None:
     code, out, _ = run("doctor")
     assert code == 0
     assert "openvino" in out
-    assert "no telemetry" in out
-    assert re.search(r"^DINO and RAFT run on +(openvino on .* in (bf16|f32)|torch on )", out, re.MULTILINE)
+    assert re.search(r"^DINO and RAFT +(openvino on .* in (bf16|f32)|torch on )", out, re.MULTILINE)
 
 
 def make_bad(name: str, folder: Path) -> Path:
@@ -214,7 +151,7 @@ def make_bad(name: str, folder: Path) -> Path:
 
 
 @pytest.mark.parametrize("name", ["missing", "empty", "text", "folder", "head"])
-@pytest.mark.parametrize("command", ["obfuscate", "saliency"])
+@pytest.mark.parametrize("command", ["obfuscate", "analyse", "selective"])
 def test_bad_inputs(name: str, command: str, run: Run, video: Path, tmp_path: Path) -> None:
     source = make_bad(name, tmp_path)
     before = sorted(tmp_path.rglob("*"))
@@ -227,11 +164,11 @@ def test_bad_inputs(name: str, command: str, run: Run, video: Path, tmp_path: Pa
     ("arguments", "word"),
     [
         (["--hide", "hiar"], "hiar"),
-        (["--thresholds", "low,high"], "not two numbers"),
-        (["--thresholds", "0.5,0.4"], "rising"),
+        (["--hide", "everything,head"], "cannot be combined"),
+        (["--area", "rect:1,2,3"], "invalid area"),
+        (["--keep-person", "Ann"], "invalid person"),
         (["--start", "90"], "90"),
         (["--margin", "3"], "margin"),
-        (["--keyframe-every", "0"], "keyframes"),
         (["--quality", "99"], "quality"),
         (["--codec", "ffv1"], "ffv1"),
     ],
@@ -254,7 +191,7 @@ def test_an_output_that_exists_stays(run: Run, video: Path, tmp_path: Path) -> N
 @pytest.mark.parametrize(
     "arguments",
     [[], ["a.mp4", "--bogus"], ["a.mp4", "--size", "7x5"], ["a.mp4", "--seed", "-1"], ["a.mp4", "--codec", "mp3"],
-     ["a.mp4", "--thresholds", "0.5"], ["a.mp4", "-o", "-"], ["a.mp4", "-o", "x" * 300 + ".mp4"]],
+     ["a.mp4", "-o", "-"], ["a.mp4", "-o", "x" * 300 + ".mp4"]],
 )  # fmt: skip
 def test_wrong_calls_get_one_line_too(
     arguments: list[str], run: Run, video: Path, monkeypatch: pytest.MonkeyPatch
@@ -270,15 +207,19 @@ def test_wrong_calls_get_one_line_too(
 def test_names_that_look_like_patterns(name: str, run: Run, video: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(video.parent)
     video.rename(name)
-    assert run("obfuscate", name, "--no-record")[0] == 0
-    assert {p.name for p in video.parent.iterdir()} == {name, f"{Path(name).stem}_veiled.mp4"}
+    assert run("obfuscate", name)[0] == 0
+    assert {p.name for p in video.parent.iterdir()} == {
+        name,
+        target := f"{Path(name).stem}_veiled.mp4",
+        f"{target}.json",
+    }
 
 
 @pytest.mark.parametrize("folder", ["new/", "new", "deep/new"])
 def test_a_folder_as_output_means_inside_it(folder: str, run: Run, video: Path, tmp_path: Path) -> None:
-    assert run("obfuscate", video, "-o", f"{tmp_path}/{folder}", "--no-record")[0] == 0
-    assert [p.name for p in (tmp_path / folder).iterdir()] == ["in.mp4"]
-    assert run("obfuscate", video, "-o", tmp_path / "images", "--no-record", "--codec", "png")[0] == 0
+    assert run("obfuscate", video, "-o", f"{tmp_path}/{folder}")[0] == 0
+    assert {p.name for p in (tmp_path / folder).iterdir()} == {"in.mp4", "in.mp4.json"}
+    assert run("obfuscate", video, "-o", tmp_path / "images", "--codec", "png")[0] == 0
     assert len(list((tmp_path / "images").iterdir())) == 8
 
 
@@ -353,9 +294,7 @@ def test_an_interrupt_leaves_nothing(number: signal.Signals, tmp_path: Path, rng
     ]
     # A shell lets what it starts in the background ignore interrupts, and so would what the tests start.
     listening = partial(signal.signal, signal.SIGINT, signal.SIG_DFL)
-    process = subprocess.Popen(
-        [*command, "--speed", "veryslow"], stderr=subprocess.PIPE, text=True, preexec_fn=listening
-    )
+    process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True, preexec_fn=listening)
     deadline = time.monotonic() + 240  # of a busy machine
     while not any((tmp_path / "out").iterdir()):
         assert time.monotonic() < deadline
@@ -392,6 +331,6 @@ def test_nothing_is_sent_anywhere(video: Path, tmp_path: Path) -> None:
 
 def test_a_folder_of_pictures_by_any_name(run: Run, video: Path, tmp_path: Path) -> None:
     for name in ("plain", "with/"):
-        code, _, err = run("obfuscate", video, "-o", f"{tmp_path}/{name}", "--codec", "png", "--no-record")
+        code, _, err = run("obfuscate", video, "-o", f"{tmp_path}/{name}", "--codec", "png")
         assert code == 0, err
         assert len(list((tmp_path / name).glob("*.png"))) == 8

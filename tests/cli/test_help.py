@@ -10,19 +10,15 @@ from pathlib import Path
 import click
 import pytest
 from click.shell_completion import ShellComplete
-from motionveil.cli.export import export_command as export
-from motionveil.cli.export import saliency_command as saliency
 
 import motionveil
 from motionveil.cli import main
-from motionveil.cli.groups import PanelCommand
-from motionveil.cli.obfuscate import command as audit
+from motionveil.cli.commands import analyse, audit
 from motionveil.cli.obfuscate import command as obfuscate
 from motionveil.cli.root import root
+from motionveil.cli.selective import command as selective
 from motionveil.cli.terminal import OPTIONS, with_options
 from motionveil.cli.weights import import_ as import_weights
-
-PANELLED = [obfuscate, audit, saliency, export]
 
 
 def complain(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], *arguments: str) -> str:
@@ -58,22 +54,6 @@ def test_a_file_in_place_of_a_command(
     assert "motionveil obfuscate FILE" in complain(monkeypatch, capsys, str(video))
 
 
-def test_few_options_come_first() -> None:
-    """An option that is new belongs into a panel, unless most people need it."""
-    assert isinstance(obfuscate, PanelCommand)
-    title, options = next(iter(obfuscate.panels(click.Context(obfuscate)).items()))
-    assert title == "Options"
-    assert len(options) == 11
-    assert {"output", "hide", "preview"} <= {option.name for option in options}
-
-
-@pytest.mark.parametrize("command", PANELLED, ids=lambda c: c.name)
-def test_help_begins_with_what_most_people_need(command: PanelCommand) -> None:
-    text = command.get_help(click.Context(command, help_option_names=["-h", "--help"]))
-    assert text.index("Options:") < text.index("Input:") < text.index("General:")
-    assert text.count("General:") == 1
-
-
 @pytest.mark.parametrize(
     ("arguments", "meant"),
     [
@@ -97,20 +77,10 @@ def test_completion() -> None:
     assert complete("ex") == ["export"]
     assert complete("bench", "r") == ["run", "report"]
     assert complete("obfuscate", "--prev") == ["--preview"]
-    assert complete("obfuscate", "--preset", "pa") == ["paper", "paper_fast"]
+    assert complete("obfuscate", "--codec", "h2") == ["h264"]
     assert complete("obfuscate", "fi") == ["file"]
     assert complete("obfuscate", "film.mp4", "--mask", "m") == ["file"]
     assert complete("audit", "a") == ["file"]
-
-
-@pytest.mark.parametrize(("former", "name", "value"), [
-    ("--fill", "filler", "blur"), ("--detail", "short_side", "128"), ("--opacity", "thresholds", "0.1,0.3"),
-])  # fmt: skip
-def test_former_names_of_options_still_work(former: str, name: str, value: str) -> None:
-    parent = click.Context(root, **root.context_settings)
-    with obfuscate.make_context("obfuscate", ["in.mp4", former, value], parent=parent) as context:
-        assert context.params[name]
-    assert f"{former} " not in obfuscate.get_help(context)
 
 
 def test_messages_name_parameters_and_the_command_line_its_options() -> None:
@@ -123,6 +93,11 @@ def test_messages_name_parameters_and_the_command_line_its_options() -> None:
             if isinstance(node, ast.Raise):
                 used |= set(re.findall(r"`(\w+)(?:=[^`]*)?`", ast.unparse(node)))
     assert used <= set(OPTIONS)
-    commands = [obfuscate, audit, import_weights]
+    commands = [obfuscate, analyse, audit, selective, import_weights]
     known = {name for command in commands for parameter in command.params for name in parameter.opts}
     assert set(OPTIONS.values()) <= known
+
+
+def test_help_fits_two_screens() -> None:
+    assert len(obfuscate.params) <= 31  # with the sources
+    assert len(obfuscate.get_help(click.Context(obfuscate, terminal_width=120)).splitlines()) <= 60

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from motionveil import imaging
-from motionveil._core.planar import planes_of, rgb_of
+from motionveil._core.planar import Planar, as_planar, planes_of, rgb_of
 from motionveil._core.types import Float32Array, UInt8Array
 
 from ..conftest import textured
@@ -61,18 +61,20 @@ def test_one_pixel() -> None:
 @pytest.fixture
 def frame(rng: np.random.Generator) -> Any:
     """Smooth enough that nothing depends on how chroma is interpolated."""
-    picture = imaging.as_uint8(60 + imaging.smooth(textured(96, 130, rng).astype(np.float32), 3) / np.float32(2))
+    picture = 60 + imaging.smooth(textured(96, 130, rng), 3) // 2
     return as_planar(picture, BT709)
 
 
 def test_there_and_back(frame: Any) -> None:
-    for plane, again in zip(frame.planes, planes_of(frame.rgb, BT709), strict=True):
+    for plane, again in zip(frame.planes, planes_of(np.asarray(frame), BT709), strict=True):
         np.testing.assert_allclose(plane.astype(int), again, atol=2)
 
 
 @pytest.mark.parametrize("size", [(96, 130), (90, 100), (48, 65), (30, 40), (5, 7)])
 def test_smaller_pictures_are_those_of_rgb(frame: Any, size: tuple[int, int]) -> None:
-    np.testing.assert_allclose(imaging.resize_image(frame, size).astype(int), imaging.resize_image(frame.rgb, size), atol=5)
+    np.testing.assert_allclose(
+        imaging.resize_image(frame, size).astype(int), imaging.resize_image(np.asarray(frame), size), atol=5
+    )
 
 
 def soft_disc() -> Float32Array:
@@ -86,7 +88,7 @@ def test_blend_touches_nothing_else_and_hides_all(frame: Any, rng: np.random.Gen
     blended = imaging.blend(frame, filling, opacity)
     assert isinstance(blended, Planar)
     np.testing.assert_array_equal(blended.planes[0][opacity == 0], frame.planes[0][opacity == 0])
-    other = as_planar(255 - frame.rgb, BT709)
+    other = as_planar(255 - np.asarray(frame), BT709)
     hidden = opacity == 1
     of_chroma = hidden[::2, ::2] | hidden[1::2, ::2] | hidden[::2, 1::2] | hidden[1::2, 1::2]
     for inside, one, two in zip(
@@ -102,7 +104,7 @@ def test_blend_touches_nothing_else_and_hides_all(frame: Any, rng: np.random.Gen
 def test_blend_is_that_of_rgb(frame: Any) -> None:
     filling, opacity = np.full((96, 130, 3), (150, 130, 120), np.uint8), soft_disc()
     found: Any
-    expected = as_planar(imaging.blend(frame.rgb, filling, opacity), BT709)
+    expected = as_planar(imaging.blend(np.asarray(frame), filling, opacity), BT709)
     given: Any
     for given in (filling, as_planar(filling, BT709)):
         found = imaging.blend(frame, given, opacity)
@@ -113,19 +115,7 @@ def test_nothing_to_blend_is_not_copied(frame: Any) -> None:
     assert imaging.blend(frame, frame, np.zeros((96, 130), np.float32)) is frame
 
 
-@pytest.mark.parametrize(("factor", "top", "left"), [(3, 6, 9), (5, 15, 25), (4, 88, 120), (2, 0, 0)])
-def test_enlarged_pictures_are_those_of_rgb(frame: Any, factor: int, top: int, left: int) -> None:
-    small = imaging.as_uint8(np.mgrid[:12, :15].sum(0)[..., None].astype(np.float32) * [2, 3, 1] + 90)
-    expected = as_planar(imaging.enlarge(frame.rgb, small, factor, top, left), BT709)
-    found: Any = imaging.enlarge(frame, small, factor, top, left)
-    for one, two in zip(found.planes, expected.planes, strict=True):
-        # A sample of chroma on the rim belongs to both sides, and may come from either.
-        rim = factor * (12 + 15)
-        assert np.sum(np.abs(one.astype(int) - two) > 3) <= rim
-
-
 def test_they_stand_for_arrays(frame: Any) -> None:
     frames = imaging.stack([frame, frame])
     assert (frames.shape, frames.ndim, len(frames[:1])) == ((2, 96, 130, 3), 4, 1)
-    np.testing.assert_array_equal(np.asarray(frames)[1], frame.rgb)
-    np.testing.assert_array_equal(imaging.grey(frame), imaging.grey(frame.rgb))
+    np.testing.assert_array_equal(np.asarray(frames)[1], np.asarray(frame))

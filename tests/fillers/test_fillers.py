@@ -1,4 +1,4 @@
-"""What each filler shows: cases with a known answer. What all of them hold is in contracts/test_obfuscators.py."""
+"""What each filler shows: cases with a known answer. What all of them hold is in test_contract.py."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import imaging
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Clip, Float32Array, UInt8Array
 from motionveil.fillers import FILLERS, Filler, make_filler
@@ -63,24 +62,10 @@ def test_the_published_blurs_have_their_width(name: str, width: int) -> None:
         assert np.abs(row[row > 0] - spread).max() <= 1.5
 
 
-def test_relative_sizes_follow_the_region_and_do_not_shrink_at_once() -> None:
-    def difference(name: str, opacity: Float32Array) -> float:
-        filling = filled(make_filler(name), FRAMES[:1], opacity)
-        return float(np.abs(filling[0].astype(int) - FRAMES[0])[disc(20) > 0].mean())
-
-    for name in ("blur_relative", "pixelate_relative"):
-        small, large = difference(name, disc(20)[None]), difference(name, disc(100)[None])
-        assert 0 < small < large
-        shrinking = np.stack([disc(100), disc(20)])
-        two = filled(make_filler(name), np.stack([FRAMES[0], FRAMES[0]]), shrinking)
-        assert np.abs(two[1].astype(int) - FRAMES[0])[disc(20) > 0].mean() > 1.2 * small
-
-
 def test_a_blur_wider_than_the_frame() -> None:
     small, all_of_it = np.ascontiguousarray(FRAMES[:1, :24, :30]), np.ones((1, 24, 30), np.float32)
     filled(make_filler("blur", kernel=10**7), small, all_of_it)
-    for blur in (make_filler("blur", sigma=1e9), make_filler("blur", relative=1e6)):
-        assert filled(blur, small, all_of_it).std() < 0.5 * small.std()
+    assert filled(make_filler("blur", sigma=1e9), small, all_of_it).std() < 0.5 * small.std()
 
 
 def test_mean_fill_is_the_mean_of_what_is_covered() -> None:
@@ -164,7 +149,6 @@ def test_small_copies() -> None:
         ("pixelate", {"cell": 0.5}, "at least 1 pixel"),
         ("resample", {"interpolation": "magic"}, "invalid interpolation='magic'"),
         ("iid_noise", {"statistics": "rainbow"}, "unknown statistics 'rainbow'"),
-        ("inpaint", {"short_side": 2}, "16 pixels"),
     ],
 )
 def test_what_does_not_exist(name: str, options: dict[str, object], words: str) -> None:
@@ -178,8 +162,8 @@ def test_on_the_command_line(run: Run, tmp_path: Path) -> None:
         "obfuscate", source, "-o", tmp_path / "out.mkv", "--codec", "ffv1", "--filler", "blur:sigma=3", "-q"
     )
     assert code == 0
-    assert "blur can be partly reversed" in errors
-    assert "GaussianBlur(sigma=3" in json.loads((tmp_path / "out.mkv.json").read_text())["settings"]["filler"]
+    assert "can be partly reversed" in errors
+    assert json.loads((tmp_path / "out.mkv.json").read_text())["settings"]["settings"]["filler_options"] == {"sigma": 3}
     assert len(read(tmp_path / "out.mkv")[0]) == 3
     for wrong in ("fog", "blur:sigma", "blur:radius=3", "blur:sigma=x"):
         assert run("obfuscate", source, "-o", tmp_path / "no.mkv", "--filler", wrong)[0] == 2

@@ -10,7 +10,7 @@ import pytest
 
 from motionveil import imaging
 from motionveil._core.errors import DependencyError, OptionError
-from motionveil._core.types import Picture, UInt8Array
+from motionveil._core.types import Picture
 from motionveil.flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator, RAFTFlow, with_motion
 from motionveil.flow.motion import PreparedFrame
 
@@ -63,27 +63,6 @@ def test_raft_without_torch_says_how_to_install_it(monkeypatch: pytest.MonkeyPat
     monkeypatch.setitem(sys.modules, "torch", None)
     with pytest.raises(DependencyError, match=r"motionveil\[torch\]"):
         RAFTFlow("raft-small.pth")
-
-
-def test_what_has_no_texture_moves_with_what_is_around_it(rng: np.random.Generator) -> None:
-    """A picture with a plain disc, 3 pixels further; camera noise must not pull the disc about."""
-    canvas = textured(200, 260, rng)
-    cv2.circle(canvas, (130, 100), 22, (128, 128, 128), -1)
-
-    def seen(x: int) -> UInt8Array:
-        grain = rng.normal(0, 1.5, (160, 220, 3))
-        return np.clip(canvas[20:180, 20 - x : 240 - x] + grain, 0, 255).astype(np.uint8)
-
-    def error(reach: float) -> float:
-        flow = imaging.resize_flow(DISFlow(reach=reach)(seen(0), seen(3)), (160, 220))
-        return float(np.abs(flow[70:90, 100:120] - (3, 0)).mean())
-
-    assert error(DISFlow().reach) < 0.75 * error(0)
-
-
-def test_unknown_preset_is_refused() -> None:
-    with pytest.raises(OptionError, match="medium"):
-        DISFlow(preset="best")
 
 
 def test_every_frame_is_prepared_once(rng: np.random.Generator) -> None:

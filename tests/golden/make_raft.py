@@ -24,7 +24,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from motionveil import imaging
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.video import open_source
 

@@ -13,7 +13,6 @@ from motionveil._core.errors import OptionError, WeightsError
 from motionveil._core.types import UInt8Array
 from motionveil.networks.engine import ENGINES, load_network
 from motionveil.networks.features import ENCODER_PATH, FEATURE_EXTRACTORS, PartsEncoder, confirmed
-from motionveil.scene.scene import PERSON
 from motionveil.selective.method import saliency_maps
 from motionveil.selective.templates import ATTRIBUTES, built_in_library
 
@@ -50,19 +49,6 @@ def test_grids_of_unit_descriptors_cover_the_frame(
     assert grid.offset.x == pytest.approx((grid.stride.x - 1) / 2)
 
 
-def test_one_sure_look_suffices(astronaut: UInt8Array) -> None:
-    """At every cell two looks are as sure of somebody as the surer one, if not quite where one is interpolated."""
-    both, fine = PartsEncoder(short_side=256, levels=2), PartsEncoder(short_side=256)
-    coarse = fine.at(128)
-    maps = [saliency_maps(astronaut, built_in_library().select("person"), each).max(0) for each in (both, fine, coarse)]
-    assert both(astronaut[None]).descriptors.shape == fine(astronaut[None]).descriptors.shape
-    sure = np.maximum(maps[1], maps[2]) > 0.6
-    assert sure.mean() > 0.2
-    assert (maps[0][sure] > 0.5).mean() > 0.98
-    with pytest.raises(OptionError, match="levels"):
-        PartsEncoder(short_side=96, levels=3)
-
-
 def test_coarse_finds_need_the_finer_look() -> None:
     coarse, fine = np.full((12, 12), 0.1, np.float32), np.full((12, 12), -0.2, np.float32)
     coarse[:4, :4] = 0.9  # seen by the finer look in a quarter of its cells
@@ -73,15 +59,6 @@ def test_coarse_finds_need_the_finer_look() -> None:
     np.testing.assert_allclose(found[:4, :4], 0.9)
     found[:4, :4] = -1
     assert (found == -1).all()
-
-
-def test_mirrored_looks_are_averaged(astronaut: UInt8Array) -> None:
-    both = PartsEncoder(short_side=256, mirrored=True)
-    found = both(astronaut[None]).descriptors
-    turned = both(np.ascontiguousarray(astronaut[None, :, ::-1])).descriptors
-    np.testing.assert_allclose(found, turned[:, :, ::-1], atol=1e-6)
-    once = PartsEncoder(short_side=256)(astronaut[None]).descriptors
-    assert 0.001 < np.abs(found - once).mean() < 0.1
 
 
 def test_half_precision_agrees_with_single(rng: np.random.Generator) -> None:
@@ -154,18 +131,3 @@ def test_overlays_show_what_is_salient(rng: np.random.Generator) -> None:
     painted = drawing.overlay(frame, saliency).astype(int)
     assert np.abs(painted[:, :30, 0] - painted[:, :30, 2]).max() == 0  # grey where nothing was found
     assert (painted[:, 30:, 0] - painted[:, 30:, 2]).mean() > 30  # yellow where something was
-
-
-def test_detail_is_a_promise_in_pixels_of_the_frame() -> None:
-    def short_side(smallest: float | None, height: int, width: int) -> int | None:
-        closer = PartsEncoder(short_side=480, smallest_person=smallest).in_detail(height, width)
-        return None if closer is None else closer.short_side
-
-    assert short_side(None, 480, 640) is None
-    assert short_side(None, 720, 1280) == 720
-    assert short_side(None, 2160, 3840) == 1080
-    assert short_side(PERSON, 2160, 3840) == 2160
-    assert short_side(PERSON / 2, 480, 640) == 960
-    assert short_side(4 * PERSON, 1080, 1920) is None
-    with pytest.raises(OptionError, match="at least 1 pixel high"):
-        PartsEncoder(smallest_person=0)

@@ -13,7 +13,6 @@ from unittest import mock
 import numpy as np
 import pytest
 
-from motionveil import imaging
 from motionveil._core.errors import OptionError, WeightsError
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.flow import RAFTFlow, with_motion
@@ -40,7 +39,7 @@ from motionveil.networks.raft import (
     RAFT,
     CorrelationVolume,
     from_torchvision,
-    load_raft,  # noqa: E402
+    load_raft,
 )
 
 pytestmark = pytest.mark.usefixtures("one_torch_thread")

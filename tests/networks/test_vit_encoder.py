@@ -10,10 +10,9 @@ import pytest
 import torch
 from PIL import Image
 
-from motionveil import imaging
 from motionveil._core.errors import OptionError, TemplateError, WeightsError
 from motionveil._core.types import Point
-from motionveil.networks.features import BACKBONES, ViTEncoder
+from motionveil.networks.features import BACKBONES, ViTEncoder, _lanczos
 from motionveil.networks.vit import DescriptorTransformer
 from motionveil.networks.weights import WEIGHTS
 from motionveil.selective.method import matched, saliency_maps
@@ -27,7 +26,7 @@ from ..golden.random_vit import NARROW, random_vit
 def test_lanczos_equals_pillow(size: tuple[int, int], rng: np.random.Generator) -> None:
     image = rng.integers(0, 256, (240, 320, 3), np.uint8)
     expected = np.asarray(Image.fromarray(image).resize(size[::-1], Image.Resampling.LANCZOS)).astype(int)
-    difference = np.abs(imaging.resize_lanczos(image, size).astype(int) - expected)
+    difference = np.abs(_lanczos(image, size).astype(int) - expected)
     assert difference.max() <= 1
     assert (difference > 0).mean() < 0.002
 
@@ -59,7 +58,7 @@ def test_descriptors_are_those_of_the_resized_frame(random_vit_file: Path, rng: 
         random_vit(**NARROW), size=(64, 85), stride=8, mean=(0.485, 0.456, 0.406), std=(0.229, 0.224, 0.225)
     )
     with torch.inference_mode():
-        expected = network(torch.from_numpy(imaging.resize_lanczos(frame, (64, 85)))[None])
+        expected = network(torch.from_numpy(_lanczos(frame, (64, 85)))[None])
     np.testing.assert_allclose(encoder(frame[None]).descriptors, expected.numpy(), atol=1e-5)
 
 
@@ -124,12 +123,11 @@ def test_matched_to_the_first_frame(random_vit_file: Path, rng: np.random.Genera
     elsewhere, frame = textured(64, 64, rng), textured(64, 64, rng)
     template = make_template("spot", elsewhere, Point(20, 20), encoder)
     grid = encoder(frame[None])
-    (own,) = matched([template], grid)
+    own = matched(template, grid)
     before = (grid.descriptors[0] @ template.vector).max()
     assert (grid.descriptors[0] @ own.vector).max() == pytest.approx(1, abs=1e-3)
     assert float(own.vector @ template.vector) == pytest.approx(float(before), abs=1e-3)
     assert own.name == "spot"
-    assert "matched" in own.origin
 
 
 def test_every_backbone_has_weights_with_an_address() -> None:

@@ -1,4 +1,4 @@
-"""Arrays in and out, for programs that read and write video themselves; videos as sequences of frames."""
+"""Arrays in and out, for programs that read and write video themselves."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil import obfuscate_frames, obfuscate_image, open_video
+from motionveil import obfuscate_frames, obfuscate_image
 from motionveil._core.types import UInt8Array
 from motionveil.fillers import SolidColour
 from motionveil.rendering.areas import Rectangle
@@ -57,9 +57,7 @@ def test_the_same_noise_as_in_a_file(tmp_path: Path) -> None:
     motionveil.obfuscate_video(
         source, tmp_path / "b.mkv", where=CORNER, seed=4, encoding=motionveil.Encoding(codec="ffv1")
     )
-    with open_video(source) as video:
-        rate = float(video.info.frame_rate)
-        made = np.stack(list(obfuscate_frames(video, frame_rate=rate, where=CORNER, seed=4)))
+    made = np.stack(list(obfuscate_frames(read(source)[0], where=CORNER, seed=4)))
     assert np.array_equal(made, read(tmp_path / "b.mkv")[0])
 
 
@@ -88,33 +86,19 @@ def test_what_is_no_frame_is_refused(frames: list[UInt8Array], text: str) -> Non
 
 
 def test_settings_that_contradict_each_other() -> None:
-    with pytest.raises(motionveil.OptionError, match="networks"):
-        motionveil.obfuscate_video("in.mp4", "out.mp4", networks=motionveil.Networks(), preset="secure")
+    with pytest.raises(motionveil.OptionError, match="either"):
+        motionveil.obfuscate_video("in.mp4", "out.mp4", hide="head", where=CORNER)
     with pytest.raises(motionveil.OptionError, match="channels"):
         obfuscate_frames(frames_of(), where=CORNER, channels="grb")  # type: ignore[arg-type]
     with pytest.raises(motionveil.OptionError, match="frame rate"):
         obfuscate_frames(frames_of(), where=CORNER, frame_rate=0)
 
 
-def test_a_filler_by_name_or_object_replaces_that_of_the_preset(tmp_path: Path) -> None:
+def test_a_filler_by_name_or_object(tmp_path: Path) -> None:
     source = film(tmp_path / "a.mkv")
     for filler in ("solid", SolidColour()):
-        result = motionveil.obfuscate_video(
-            source, tmp_path / "b.mkv", where=CORNER, filler=filler, overwrite=True, record=True,
+        motionveil.obfuscate_video(
+            source, tmp_path / "b.mkv", where=CORNER, filler=filler, overwrite=True,
             encoding=motionveil.Encoding(codec="ffv1"),
         )  # fmt: skip
         assert len(np.unique(read(tmp_path / "b.mkv")[0][:, :8, :8].reshape(-1, 3), axis=0)) == 1
-        assert result.record is not None
-        assert "SolidColour" in result.record.read_text("utf-8")
-
-
-def test_a_video_is_a_sequence_of_frames(tmp_path: Path) -> None:
-    source = film(tmp_path / "a.mkv")
-    frames, _ = read(source)
-    with open_video(source) as video:
-        for index in (3, 5, 1, 1, -1):
-            assert np.array_equal(video[index], frames[index])
-        assert len(video) == len(frames) == len(list(video))
-        assert f"{video.info.width}x{video.info.height}" in repr(video)
-        with pytest.raises(IndexError):
-            video[len(frames)]

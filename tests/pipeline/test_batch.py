@@ -13,7 +13,7 @@ import pytest
 from motionveil import OptionError
 from motionveil.batch.paths import plan
 
-from ..cli.test_commands import Run, complaint, run
+from ..cli.test_commands import Run, run
 from ..conftest import textured
 from .test_obfuscation import read, write
 
@@ -81,7 +81,7 @@ def test_what_changed_is_not_taken_for_complete(run: Run, folder: Path, tmp_path
         file.write(b"x")
     record = out / "day 2/ward/a.mkv.json"
     kept = json.loads(record.read_text("utf-8"))
-    kept["settings"]["window"]["end"] = 3
+    kept["settings_sha256"] = "0"
     record.write_text(json.dumps(kept), "utf-8")
     _, out_text, _ = run("obfuscate", str(folder), "-o", str(out), *HOW, "--resume", "--overwrite")
     assert "already complete" not in out_text
@@ -94,11 +94,6 @@ def test_one_bad_file_does_not_stop_the_others(run: Run, folder: Path, tmp_path:
     assert code == 1
     assert "1 of 3 failed; the others are complete" in said
     assert sorted(times(tmp_path / "out")) == ["b.mkv", "day 2/ward/a.mkv"]
-
-
-def test_resuming_needs_records(run: Run, folder: Path, tmp_path: Path) -> None:
-    said = complaint(run("obfuscate", str(folder), "-o", str(tmp_path / "out"), *HOW, "--resume", "--no-record"))
-    assert "--no-record" in said
 
 
 def test_places_that_would_clash(folder: Path, tmp_path: Path) -> None:

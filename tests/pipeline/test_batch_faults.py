@@ -8,29 +8,26 @@ import sqlite3
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pytest
-from motionveil.pipeline.batch import BatchCallbacks
-from motionveil.pipeline.jobs import BatchSettings, Job, TemporaryError
 
-from motionveil import InputError, OutputError, Where
+from motionveil import InputError, Options, OutputError, Where
 from motionveil._core.concurrency import THREADS, cores, share_of_cores
-from motionveil.batch.batch import BatchResult, Outcome, run_batch
+from motionveil.batch.batch import run_batch
 from motionveil.batch.ledger import LEDGER, Ledger
 from motionveil.batch.paths import plan
-from motionveil.pipeline.runner import BatchProgress, OnProgress
+from motionveil.pipeline.obfuscation import obfuscate_with
 from motionveil.rendering.areas import Rectangle
-from motionveil_bench.copies.presets import get_preset
 
 from ..conftest import textured
 from .test_obfuscation import read, write
 
-SETTINGS = BatchSettings(where=Where(hide=(), areas=(Rectangle(0, 0, 64, 48),)), preset=get_preset("secure"), seed=5)
+SETTINGS: dict[str, Any] = {"where": Where(hide=(), areas=(Rectangle(0, 0, 64, 48),)), "seed": 5}
 Result = dict[str, bytes]
 
 
@@ -58,111 +55,42 @@ def entries(folder: Path) -> dict[str, sqlite3.Row]:
         return {row["name"]: row for row in base.execute("SELECT * FROM files")}
 
 
-ATTEMPT = BatchSettings.attempt
-KILLED = TemporaryError("the process was killed")
+def test_only_temporary_errors_are_tried_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    pairs, began = plan([films(tmp_path / "in", 4)], tmp_path / "out"), list[str]()
 
+    def flaky(options: Options, source: Path, target: Path, on_progress: Any) -> Any:
+        began.append(target.stem)
+        if target.stem == "0":
+            raise InputError(f"{source} is no video")
+        if target.stem == "3" or (target.stem == "1" and began.count("1") < 3):
+            raise MemoryError
+        return obfuscate_with(options, source, target, on_progress)
 
-def run_scripted(
-    pairs: Sequence[tuple[str | Path | int, Path]],
-    settings: BatchSettings,
-    script: Callable[[Job, int], Outcome | None] = lambda job, attempt: None,
-    **options: Any,
-) -> tuple[BatchResult, list[str]]:
-    """Run a batch; what becomes of every attempt is decided by a function. None: it is made.
-
-    Returns the result, and the names of what was worked on.
-    """
-    began: list[str] = []
-
-    def attempt(settings: BatchSettings, job: Job, on_progress: OnProgress | None = None) -> Outcome:
-        began.append(job.target.name)
-        return script(job, began.count(job.target.name)) or ATTEMPT(settings, job)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(BatchSettings, "attempt", attempt)
-        return run_batch(pairs, settings, **options), began
-
-
-class Log(BatchCallbacks):
-    def __init__(self) -> None:
-        self.shares: list[float] = []
-        self.again: list[str] = []
-
-    def on_complete(self, job: Job, result: object, batch: BatchProgress) -> None:
-        self.shares.append(batch.share)
-
-    def on_failure(self, job: Job, error: str, batch: BatchProgress, *, again: bool) -> None:
-        self.again += [job.target.name] * again
-
-
-def test_what_may_pass_is_tried_again_and_what_will_not_is_not(tmp_path: Path) -> None:
-    pairs = plan([films(tmp_path / "in", 4)], tmp_path / "out")
-
-    def script(job: Job, attempt: int) -> Outcome | None:
-        if job.target.name == "0.mkv":
-            return InputError(f"{job.source} is no video")
-        if job.target.name == "1.mkv" and attempt < 3:
-            return KILLED
-        return KILLED if job.target.name == "3.mkv" else None
-
-    log = Log()
-    result, began = run_scripted(pairs, SETTINGS, script, folder=tmp_path / "out", callbacks=log)
-    assert {path.name: "was killed" in error for path, error in result.failed.items()} == {
-        "0.mkv": False,
-        "3.mkv": True,
-    }
-    assert [began.count(f"{n}.mkv") for n in range(4)] == [1, 3, 1, 3]
-    assert sorted(log.again) == ["1.mkv"] * 2 + ["3.mkv"] * 2
-    assert log.shares == sorted(log.shares)
-    assert 0 < log.shares[0] < 1
+    with monkeypatch.context() as patch:
+        patch.setattr("motionveil.batch.batch.obfuscate_with", flaky)
+        run_batch(pairs, folder=tmp_path / "out", **SETTINGS)
     rows = entries(tmp_path / "out")
-    assert {name: (row["state"], row["attempts"]) for name, row in rows.items()} == {
-        "0.mkv": ("failed", 1), "1.mkv": ("done", 3), "3.mkv": ("failed", 3), "deep/2.mkv": ("done", 1),
-    }  # fmt: skip
+    expected = {"0.mkv": ("failed", 1), "1.mkv": ("done", 3), "3.mkv": ("failed", 3), "deep/2.mkv": ("done", 1)}
+    assert {name: (row["state"], row["attempts"]) for name, row in rows.items()} == expected
     assert rows["0.mkv"]["error"] == "0.mkv is no video"  # without its folder
-    result, began = run_scripted(pairs, SETTINGS, folder=tmp_path / "out", resume=True)
-    assert sorted(began) == ["0.mkv", "3.mkv"]
-    assert not result.failed
-    assert {row["state"] for row in entries(tmp_path / "out").values()} == {"done"}
+    result = run_batch(pairs, folder=tmp_path / "out", resume=True, **SETTINGS)
+    assert sorted(each.stem for each in result.completed) == ["0", "3"]
 
 
-def test_a_worker_that_is_killed_after_its_output_appeared_costs_nothing(tmp_path: Path) -> None:
-    pairs = plan([films(tmp_path / "in", 2)], tmp_path / "out")
-
-    def script(job: Job, attempt: int) -> Outcome | None:
-        SETTINGS.run(job)
-        return KILLED
-
-    result, began = run_scripted(pairs, SETTINGS, script, folder=tmp_path / "out")
-    assert len(began) == len(result.skipped) == 2
-    assert {row["state"] for row in entries(tmp_path / "out").values()} == {"done"}
-
-
-def test_the_ledger_alone_tells_what_is_done(tmp_path: Path) -> None:
-    """Also with masks, whose content no record knows; and without reading the files again."""
+def test_resuming_notices_another_mask(tmp_path: Path) -> None:
     mask = write(tmp_path / "mask.mkv", np.full((5, 48, 64, 3), 255, np.uint8))
-    settings = BatchSettings(where=Where(hide=(), masks=(mask,)), seed=5)
-    pairs = plan([films(tmp_path / "in", 2)], tmp_path / "out")
+    pairs, where = plan([films(tmp_path / "in", 2)], tmp_path / "out"), Where(hide=(), masks=(mask,))
 
-    def again() -> list[str]:
-        result, began = run_scripted(pairs, settings, folder=tmp_path / "out", resume=True)
-        assert not result.failed
-        return began
+    def again() -> int:
+        return len(run_batch(pairs, folder=tmp_path / "out", resume=True, overwrite=True, where=where).completed)
 
-    assert again() == ["0.mkv", "1.mkv"]
-    assert again() == []
+    assert [again(), again()] == [2, 0]
     os.utime(tmp_path / "in" / "0.mkv")
-    assert again() == []  # the content is the same
-    pairs[1][1].unlink()
-    assert again() == ["1.mkv"]
-    (tmp_path / "out" / LEDGER).unlink()
-    plain = BatchSettings(where=SETTINGS.where, seed=5)
-    assert plain.digest() != settings.digest()
-    assert settings.digest() == BatchSettings(where=settings.where, seed=6).digest()  # nobody learns the seed from it
-    before = settings.digest()
+    assert again() == 0  # the content is the same
     mask.unlink()
     write(mask, np.zeros((5, 48, 64, 3), np.uint8))
-    assert settings.digest() != before
+    assert again() == 2
+    assert Options(seed=5).digest() == Options(seed=6).digest()  # nobody learns the seed from it
 
 
 def test_a_ledger_that_is_used_or_damaged_or_of_the_future(tmp_path: Path) -> None:
@@ -187,7 +115,7 @@ def test_cores_are_shared(monkeypatch: pytest.MonkeyPatch) -> None:
     assert allowed == cores() >= share_of_cores(2) >= 1
 
 
-COMMAND = ("--hide", "nothing", "--area", "rect:0,0,64,48", "--seed", "5", "--retries", "3")
+COMMAND = ("--hide", "nothing", "--area", "rect:0,0,64,48", "--seed", "5")
 
 
 def begin(source: Path, out: Path, *more: str) -> subprocess.Popen[str]:
@@ -203,7 +131,10 @@ def run(source: Path, out: Path, *more: str) -> str:
 
 
 def children(process: int) -> list[int]:
-    return [int(number) for number in Path(f"/proc/{process}/task/{process}/children").read_text().split()]
+    return [
+        int(number)
+        for number in " ".join(map(Path.read_text, Path(f"/proc/{process}/task").glob("*/children"))).split()
+    ]
 
 
 def wait_for(condition: Callable[[], object]) -> None:
@@ -239,7 +170,6 @@ def test_a_killed_worker_is_replaced(undisturbed: tuple[Path, Result], tmp_path:
     os.kill(children(process.pid)[0], signal.SIGKILL)
     _, said = process.communicate(timeout=600)
     assert process.returncode == 0, said
-    assert said.count("trying again") == 1
     assert videos(tmp_path) == expected
     assert sorted(row["attempts"] for row in entries(tmp_path).values()) == [1] * 3 + [2]
 

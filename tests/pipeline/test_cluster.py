@@ -9,9 +9,8 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
-from motionveil.pipeline.workers import RayTasks
 
-from motionveil import DependencyError
+from motionveil import DependencyError, Workers
 from motionveil.batch.batch import run_batch
 from motionveil.batch.paths import plan
 
@@ -30,7 +29,7 @@ def as_fast_as_others(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_without_ray_a_sentence_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "ray", None)
     with pytest.raises(DependencyError, match=r"pip install 'motionveil\[cluster\]'"):
-        RayTasks(SETTINGS, "local", 1)
+        run_batch([], workers=Workers(1, "local"))
 
 
 def _workers() -> list[int]:
@@ -38,7 +37,7 @@ def _workers() -> list[int]:
     found = []
     for place in Path("/proc").glob("[0-9]*/cmdline"):
         try:
-            if place.read_bytes().startswith(b"ray::run_task"):
+            if place.read_bytes().startswith(b"ray::_Actor"):
                 found.append(int(place.parent.name))
         except OSError:
             continue
@@ -50,7 +49,7 @@ def _workers() -> list[int]:
 @pytest.mark.slow
 def test_killed_workers_and_a_killed_driver(tmp_path: Path) -> None:
     source = films(tmp_path / "in", 6, frames=100, size=(96, 128))
-    run_batch(plan([source], tmp_path / "expected"), SETTINGS, folder=tmp_path / "expected")
+    run_batch(plan([source], tmp_path / "expected"), folder=tmp_path / "expected", **SETTINGS)
     expected, out = videos(tmp_path / "expected"), tmp_path / "out"
     process = begin(source, out, *RAY)
     wait_for(lambda: list(out.rglob("*.mkv")))
@@ -63,7 +62,6 @@ def test_killed_workers_and_a_killed_driver(tmp_path: Path) -> None:
     os.kill(_workers()[0], signal.SIGKILL)
     _, said = process.communicate(timeout=600)
     assert process.returncode == 0, said
-    assert "trying again" in said
     assert videos(out) == expected
     assert all(Path(name).stat().st_mtime_ns == when for name, when in before.items())
     assert {row["state"] for row in entries(out).values()} == {"done"}
@@ -74,5 +72,5 @@ def test_workers_run_in_the_same_folder(tmp_path: Path, monkeypatch: pytest.Monk
     """Relative paths mean the same to them."""
     films(tmp_path / "in", 2)
     monkeypatch.chdir(tmp_path)
-    result = run_batch(plan(["in"], "out"), SETTINGS, cluster="local", jobs=1)
+    result = run_batch(plan(["in"], "out"), workers=Workers(1, "local"), **SETTINGS)
     assert [path.is_file() for path in result.completed] == [True, True]

@@ -7,14 +7,14 @@ import pytest
 
 from motionveil._core.errors import OptionError
 from motionveil._core.types import Float32Array
-from motionveil.rendering.areas import Polygon, Rectangle, Shape, WholeFrame
+from motionveil.rendering.areas import Polygon, Rectangle, Shape
 
 from ..conftest import clips_of
 
 FRAMES = np.zeros((10, 40, 60, 3), np.uint8)
 
 
-def opacity(shape: Shape | WholeFrame, lengths: list[int] | None = None) -> Float32Array:
+def opacity(shape: Shape, lengths: list[int] | None = None) -> Float32Array:
     return np.concatenate(list(shape.stream(clips_of(FRAMES, lengths, rate=10))))
 
 
@@ -72,10 +72,6 @@ def test_times_are_those_of_the_source_whatever_part_of_it_is_read() -> None:
     (_, late) = clips_of(FRAMES, [4, 6], rate=10)
     (found,) = Rectangle(0, 0, 10, 10, 0.6).stream([late])
     assert np.flatnonzero(found.any((1, 2))).tolist() == [2, 3, 4, 5]
-
-
-def test_the_whole_frame_is_all_of_it() -> None:
-    assert (opacity(WholeFrame()) == 1).all()
 
 
 @pytest.mark.parametrize(

@@ -12,10 +12,9 @@ import motionveil
 from motionveil import drawing
 from motionveil._core.errors import OptionError
 from motionveil._core.types import UInt8Array
-from motionveil.pipeline.methods import build_obfuscator
+from motionveil.cli.obfuscate import _area
 from motionveil.rendering.areas import Polygon, Rectangle, Shape
-from motionveil.rendering.selection import Pick, Selection, Where
-from motionveil.scene.scene import AREA, PERSON
+from motionveil.rendering.selection import Selection, Where
 
 from ..cli.test_commands import Run, complaint, run
 from ..conftest import clips_of, textured
@@ -50,21 +49,19 @@ def halves(left: int, right: int) -> UInt8Array:
         (Where(hide=(), areas=(LEFT, RIGHT)), halves(100, 100)),
         (Where(hide=(), areas=(LEFT,), inverse=True), halves(0, 100)),
         (Where(whole_frame=True), halves(100, 100)),
-        (Where(whole_frame=True, only_in=(RIGHT,)), halves(0, 100)),
         (Where(whole_frame=True, except_areas=(RIGHT,)), halves(100, 0)),
         (Where(whole_frame=True, except_areas=(RIGHT,), strength=0.3), halves(30, 0)),
-        (Where(hide=(), areas=(LEFT,), inverse=True, only_in=(LEFT, RIGHT), except_areas=(LEFT,)), halves(0, 100)),
+        (Where(hide=(), areas=(LEFT,), inverse=True, except_areas=(LEFT,)), halves(0, 100)),
     ],
 )
 def test_all_apply_in_their_order(where: Where, expected: UInt8Array) -> None:
     assert np.array_equal(hidden(where), expected)
 
 
-def test_masks_hide_and_keep(tmp_path: Path) -> None:
+def test_masks_hide(tmp_path: Path) -> None:
     drawing.write_image(tmp_path / "left.png", np.repeat(halves(255, 0)[..., None], 3, 2))
     mask = tmp_path / "left.png"
     assert np.array_equal(hidden(Where(hide=(), masks=(mask,))), halves(100, 0))
-    assert np.array_equal(hidden(Where(whole_frame=True, except_masks=(mask,))), halves(0, 100))
 
 
 def test_no_network_is_loaded_where_none_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -72,7 +69,7 @@ def test_no_network_is_loaded_where_none_is_needed(monkeypatch: pytest.MonkeyPat
     for where in (Where(whole_frame=True), Where(hide=(), areas=(LEFT,))):
         assert len([*motionveil.obfuscate_frames([np.zeros((*SIZE, 3), np.uint8)], where=where)]) == 1
     with pytest.raises(TypeError):
-        build_obfuscator(where=Where(areas=(LEFT,)))
+        motionveil.obfuscate_frames([], where=Where(areas=(LEFT,)))
 
 
 def test_what_hides_nothing_is_refused() -> None:
@@ -85,7 +82,7 @@ def test_what_hides_nothing_is_refused() -> None:
         with pytest.raises(OptionError):
             Where(**wrong)
     with pytest.raises(OptionError, match="either"):
-        build_obfuscator(hide="head", where=Where())
+        motionveil.Options(hide="head", where=Where())
 
 
 @pytest.mark.parametrize(
@@ -99,14 +96,9 @@ def test_what_hides_nothing_is_refused() -> None:
     ],
 )
 def test_areas_are_read(text: str, area: Shape) -> None:
-    found = AREA.convert(text, None, None)
+    found = _area(text)
     assert np.array_equal(found.drawn(*SIZE), area.drawn(*SIZE))
     assert (found.times, type(found)) == (area.times, type(area))
-
-
-def test_people_are_read() -> None:
-    assert PERSON.convert("312,140@2.5", None, None) == Pick(312, 140, 2.5)
-    assert PERSON.convert("312,140.5", None, None) == Pick(312, 140.5, 0)
 
 
 @pytest.mark.parametrize(
@@ -122,12 +114,9 @@ def test_people_are_read() -> None:
         (("--area", "rect:500,2,30,4"), "is outside the "),
         (("--mask", "none.png"), "does not exist"),
         (("--hide", "nothing"), "nothing would be hidden"),
-        (("--hide", "nothing", "--inverse"), "--whole-frame instead"),
         (("--hide", "nothing,head"), "cannot be combined with other names"),
-        (("--whole-frame", "--inverse"), "hides nothing"),
-        (("--whole-frame", "--strength", "1.5"), "at most 1"),
-        (("--whole-frame", "--keep-person", "4,"), "expected a number, or X,Y@SECONDS"),
-        (("--whole-frame", "--keep-person", "4,5@-2"), "is not a number from 0"),
+        (("--keep-person", "4,"), "expected a number, or X,Y@SECONDS"),
+        (("--keep-person", "4,5@-2"), "is not a number from 0"),
     ],
 )
 def test_what_a_person_may_get_wrong(run: Run, video: Path, options: tuple[str, ...], says: str) -> None:
@@ -144,7 +133,6 @@ def test_a_click_on_nobody_leaves_nothing(run: Run, video: Path) -> None:
     code, _, err = run("obfuscate", video, "--keep-person", "40,30")
     assert code == 2
     assert "nobody was found at 40,30" in err
-    assert "motionveil: the person at 40,30 stays visible" in err
     assert [path.name for path in video.parent.iterdir() if "veiled" in path.name] == []
 
 
@@ -162,8 +150,7 @@ def test_an_area_for_a_while(run: Run, video: Path) -> None:
     # Chroma has half the resolution: its samples at the border are interpolated into the next two columns.
     assert not changed[4, :, SIZE[1] // 2 + 2 :].any()
     settings = json.loads(target.with_name("out.mkv.json").read_text())["settings"]
-    assert settings["method"]["where"]["areas"][0]["width"] == "50%"
-    assert settings["coverage"] is None
+    assert settings["where"]["areas"][0]["width"] == "50%"
 
 
 def test_times_and_masks_with_a_later_start(run: Run, video: Path, tmp_path: Path) -> None:
@@ -182,7 +169,7 @@ def test_times_and_masks_with_a_later_start(run: Run, video: Path, tmp_path: Pat
         changed = np.abs(read(video)[0][3:].astype(int) - read(target)[0]).max((1, 2, 3)) > 5
         assert np.flatnonzero(changed).tolist() == [2], name
     settings = json.loads(video.with_name("mask.mkv.json").read_text())["settings"]
-    assert settings["method"]["where"]["masks"] == ["masks"]
+    assert settings["where"]["masks"] == ["masks"]
 
 
 def test_a_mask_that_does_not_fit_leaves_nothing(run: Run, video: Path, tmp_path: Path) -> None:

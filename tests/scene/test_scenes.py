@@ -13,9 +13,10 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil import InputError, OptionError, OutputError, Scene, Where, Window
+from motionveil import InputError, OptionError, OutputError, Scene, Settings, Where, Window
+from motionveil.fillers import make_filler
 from motionveil.networks.engine.openvino import OpenVINONetwork
-from motionveil.pipeline.methods import build_obfuscator
+from motionveil.pipeline.methods import Wanted, build_obfuscator
 from motionveil.pipeline.runner import Progress
 from motionveil.video import probe
 
@@ -87,12 +88,12 @@ def test_a_scene_of_a_part_does_not_fit_the_whole(video: Path) -> None:
     assert names_in(video.parent) == {"film.mkv"}
 
 
-@pytest.mark.parametrize("filler", ["stand_in", "solid", "inpaint", "static_noise"])
+@pytest.mark.parametrize("filler", ["stand_in", "skeleton", "solid", "inpaint", "static_noise"])
 def test_the_result_does_not_depend_on_hidden_pixels(filler: str, rng: np.random.Generator) -> None:
     frames = np.stack([np.roll(each, t, axis=1) for t, each in enumerate(film(25, (RED, lambda t: 30 + 2 * t)))])
-    method = build_obfuscator(scene=scene_of(frames), filler=filler, seed=1)
+    method = build_obfuscator(Wanted.of(Where()), make_filler(filler, seed=1), Settings(), scene=scene_of(frames))
     (first,) = method.explain(clips_of(frames))
-    is_covered = np.asarray(first.opacity)[..., None] > 0
+    is_covered = np.asarray(first.original.opacity)[..., None] > 0
     (second,) = method.stream(clips_of(np.where(is_covered, rng.integers(0, 256, frames.shape, np.uint8), frames)))
     assert 0.03 < is_covered.mean() < 0.3
     assert np.array_equal(np.asarray(first.obfuscated.frames), np.asarray(second.frames))
@@ -113,7 +114,7 @@ def test_an_interrupted_analysis_continues(video: Path) -> None:
         frames, _ = read(video)
         assert covered(frames, scene)[pixels_of(frames, RED)].all()
         assert [(each.number, each.start) for each in scene.tracks.values()] == [(1, 0), (2, 0)]
-        assert len(second.finder.looks) <= len([*scene.keyframes()]) - len(first.finder.looks) + 1
+        assert len(second.colours.looks) <= len([*scene.keyframes()]) - len(first.colours.looks) + 1
     assert names_in(video.parent) == {"film.mkv", "film.scene"}
 
 
@@ -190,6 +191,6 @@ def test_the_projection_of_360_degree_video_is_kept(cases_dir: Path, tmp_path: P
 
 @pytest.mark.data
 def test_dropped_sound_is_mentioned(run: Run, cases_dir: Path, tmp_path: Path) -> None:
-    options = cases_dir / "02b_audio_first_3frames.mp4", "--whole-frame", "--overwrite", "-o", tmp_path / "out.mp4"
+    options = cases_dir / "02b_audio_first_3frames.mp4", "--hide=everything", "--overwrite", "-o", tmp_path / "out.mp4"
     assert "the sound is dropped, as voices identify people; keep it with --audio keep" in run("obfuscate", *options)[2]
     assert "dropped" not in run("obfuscate", *options, "--audio", "keep")[2]

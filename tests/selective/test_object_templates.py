@@ -6,15 +6,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from click.testing import CliRunner
-from PIL import Image
 
-from motionveil import imaging
+from motionveil import Settings, Where
 from motionveil._core.errors import OptionError, TemplateError
 from motionveil._core.types import Frames, Point, UInt8Array
-from motionveil.cli.template import show
+from motionveil.fillers import make_filler
 from motionveil.networks.features import DescriptorGrid
-from motionveil.pipeline.methods import build_obfuscator
+from motionveil.pipeline.methods import Wanted, build_obfuscator
 from motionveil.pipeline.networks import Networks
 from motionveil.selective.method import saliency_maps
 from motionveil.selective.templates import Template, TemplateLibrary, built_in_library, is_vague, make_object_template
@@ -107,30 +105,14 @@ def test_objects_are_hidden_beside_people(
         return ColourExtractor()
 
     networks = Networks()
-    monkeypatch.setattr(networks, "extractor", None)  # no people are to be hidden
+    monkeypatch.setattr(networks, "finder", None)  # no people are to be hidden
     monkeypatch.setattr(networks, "extractor_of", extractor_of)
-    region = build_obfuscator(hide="ball", networks=networks, library=library).region
+    region = build_obfuscator(
+        Wanted.of(Where("ball"), library), make_filler("solid"), Settings(), networks=networks
+    ).region
     assert set(asked) == {"colours"}
     film = np.stack([scene(rng, ball=16 + 4 * step, box=None) for step in range(12)])
     opacity = np.concatenate(list(region.stream(clips_of(film))))
     for step, covered in enumerate(opacity):
         assert covered[32:56, 16 + 4 * step : 40 + 4 * step].mean() > 0.98  # corners are rounded
         assert covered[72:].max() == 0
-
-
-@pytest.mark.parametrize("is_faint", [False, True])
-def test_show_warns_of_a_match_that_is_too_weak_to_be_hidden(
-    is_faint: bool, rng: np.random.Generator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    picture = scene(rng, box=None)
-    library = TemplateLibrary([make_object_template("ball", picture, [Point(28, 44)], ColourExtractor())])
-    for module in ("cli.template", "selective.template_transfer"):
-        monkeypatch.setattr(f"motionveil.{module}.default_library", lambda: library)
-    monkeypatch.setattr("motionveil.cli.template.ViTEncoder.of", lambda _: ColourExtractor())
-    if is_faint:
-        picture[32:56, 16:40] = np.average([BALL, LAWN], axis=0, weights=[1, 2])
-    Image.fromarray(picture).save(tmp_path / "in.png")
-    arguments = ["ball", "--image", str(tmp_path / "in.png"), "-o", str(tmp_path / "out.png")]
-    outcome = CliRunner().invoke(show, arguments, catch_exceptions=False)
-    assert outcome.exit_code == 0
-    assert ("would not be hidden" in outcome.stderr) == is_faint

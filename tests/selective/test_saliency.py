@@ -1,40 +1,55 @@
-"""Saliency: Eq. 1 and 2 against plain arithmetic."""
+"""Eq. 1 to 5 against plain arithmetic."""
 
 from __future__ import annotations
 
 import numpy as np
 import pytest
-from motionveil.selective.saliency import opacity_curve
 
-from motionveil._core.errors import OptionError, TemplateError
+from motionveil import TemplateLibrary
+from motionveil._core.errors import TemplateError
 from motionveil._core.types import Point
+from motionveil.flow import with_motion
 from motionveil.networks.features import DescriptorGrid
-from motionveil.selective.method import saliency_maps, to_frame
-from motionveil.selective.templates import Template, clamped_cosines, combine
+from motionveil.selective.method import (
+    TemplateSaliency,
+    WarpedNoise,
+    saliency_maps,
+    selective_method,
+    similarities,
+    to_frame,
+)
+from motionveil.selective.templates import Template
 
-from ..conftest import BRIGHT, DARK, BrightnessExtractor
+from ..conftest import BRIGHT, DARK, BrightnessExtractor, ConstantFlow, clips_of, textured
 
 
 def test_equation_1(rng: np.random.Generator) -> None:
-    descriptors = rng.standard_normal((2, 5, 7, 16)).astype(np.float32)
-    descriptors /= np.linalg.norm(descriptors, axis=-1, keepdims=True)
-    vectors = rng.standard_normal((3, 16)).astype(np.float32)
+    vectors = rng.standard_normal((38, 16)).astype(np.float32)
     vectors /= np.linalg.norm(vectors, axis=-1, keepdims=True)
-    templates = [Template(f"t{i}", v, "f", "") for i, v in enumerate(vectors)]
-    maps = clamped_cosines(DescriptorGrid(descriptors, Point(4, 4), Point(1.5, 1.5)), templates)
-    for t, k, y, x in [(0, 0, 0, 0), (1, 2, 4, 6), (0, 1, 3, 2)]:
-        cosine = sum(float(a) * float(b) for a, b in zip(descriptors[t, y, x], vectors[k], strict=True))
-        assert maps[t, k, y, x] == pytest.approx(max(0.0, cosine), abs=1e-5)
-    assert np.allclose(combine(maps, "mean"), maps.sum(1) / 3, atol=1e-6)
-    assert np.array_equal(combine(maps, "max"), np.maximum.reduce([maps[:, 0], maps[:, 1], maps[:, 2]]))
-    with pytest.raises(OptionError, match="max, mean"):
-        combine(maps, "sum")  # type: ignore[arg-type]
+    grid = DescriptorGrid(vectors[3:].reshape(1, 5, 7, 16), Point(4, 4), Point(1.5, 1.5))
+    maps = similarities(grid, [Template(f"t{k}", vectors[k], "f", "") for k in range(3)])
+    for k, y, x in [(0, 0, 0), (2, 4, 6), (1, 3, 2)]:
+        assert maps[k, y, x] == pytest.approx(max(0.0, sum(grid.descriptors[0, y, x] * vectors[k])), abs=1e-5)
+    (mean,) = TemplateSaliency(BrightnessExtractor(), [BRIGHT, DARK]).stream(
+        clips_of(np.zeros((1, 16, 16, 3), np.uint8))
+    )
+    assert mean == pytest.approx(0.5)
 
 
-def test_opacity_curve() -> None:
-    s = np.array([0, 0.1, 0.2, 0.3, 0.4, 0.9, 1], np.float32)
-    assert opacity_curve(s, 0.2, 0.4) == pytest.approx([0, 0, 0, 0.5, 1, 1, 1])
-    assert np.array_equal(opacity_curve(s, 0, 1), s)
+def test_equations_3_and_4() -> None:
+    (noise,) = WarpedNoise(seed=1).stream(with_motion(clips_of(np.zeros((3, 32, 48, 3), np.uint8)), ConstantFlow(2, 0)))
+    assert (np.min(noise), np.max(noise)) == pytest.approx((255 * 0.225, 255 * 0.675), abs=1)
+    # Every frame is one step from the first.
+    assert np.array_equal(noise[1], np.roll(noise[0], 2, axis=1))
+    assert np.array_equal(noise[2], noise[1])
+
+
+def test_equation_5(rng: np.random.Generator) -> None:
+    frames = textured(32, 48, rng)[None]
+    method = selective_method("bright", BrightnessExtractor(), library=TemplateLibrary([BRIGHT]))
+    (made,) = method.explain(clips_of(frames))
+    expected = frames + np.asarray(made.original.opacity)[..., None] * (np.asarray(made.filling, float) - frames)
+    assert np.abs(made.obfuscated.frames - expected).max() <= 1
 
 
 def test_cells_land_on_their_pixels() -> None:

@@ -13,12 +13,13 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw, ImageFont
 
-from motionveil import Window, obfuscate_video, open_source
+from motionveil import Settings, Where, Window, obfuscate_video, open_source
 from motionveil._core.errors import TemplateError
 from motionveil._core.types import Clip, Part, UInt8Array
 from motionveil.analysis.people import PeopleFinder
+from motionveil.fillers import make_filler
 from motionveil.networks.features import SIGNS_PATH, SignsEncoder
-from motionveil.pipeline.methods import build_obfuscator
+from motionveil.pipeline.methods import Wanted, build_obfuscator
 from motionveil.scene.scene import SIGNS
 from motionveil.selective.method import saliency_maps
 from motionveil.selective.templates import GROUPS, Template, built_in_library, check_fingerprints
@@ -83,7 +84,9 @@ def test_the_networks_are_loaded_only_if_they_are_needed(
 ) -> None:
     monkeypatch.setattr(PeopleFinder, "find", None)  # nobody looks for people
     image = written(textured(240, 320, rng) // 4 + 80, "Hotel 24", (40, 60, 160, 40))
-    (explained,) = build_obfuscator(hide="text").explain([Clip(image[None], 0, (Fraction(0),))])
+    (explained,) = build_obfuscator(Wanted.of(Where("text")), make_filler("solid"), Settings()).explain(
+        [Clip(image[None], 0, (Fraction(0),))]
+    )
     found = explained.original
     assert found.opacity is not None
     assert (found.opacity[0, 65:95, 60:180] == 1).mean() > 0.95

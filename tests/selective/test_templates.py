@@ -82,15 +82,6 @@ def test_a_library_that_cannot_be_written_says_so(tmp_path: Path) -> None:
         TemplateLibrary([BRIGHT]).save(tmp_path / "file" / "x.safetensors")
 
 
-def test_with_and_without_leave_the_original_alone() -> None:
-    library = TemplateLibrary([BRIGHT])
-    assert [t.name for t in library.with_template(DARK)] == ["bright", "dark"]
-    assert len(library) == 1
-    assert len(library.without("bright")) == 0
-    with pytest.raises(TemplateError):
-        library.without("dark")
-
-
 def test_a_template_is_the_descriptor_at_its_point() -> None:
     image = np.zeros((64, 96, 3), np.uint8)
     image[:, 48:] = 255

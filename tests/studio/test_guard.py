@@ -7,9 +7,9 @@ import pytest
 from .conftest import Start, Visitor
 
 ROUTES = [
-    ("GET", "/"), ("GET", "/app.js"), ("GET", "/api/options"), ("GET", "/api/projects"), ("GET", "/api/events"),
-    ("POST", "/api/projects?name=a.mp4"), ("DELETE", "/api/projects/0123456789abcdef"), ("GET", "/nothing"),
-    ("PUT", "/api/projects/0123456789abcdef/settings"), ("GET", "/api/projects/0123456789abcdef/film"),
+    ("GET", "/"), ("GET", "/app.js"), ("GET", "/api/videos"),
+    ("POST", "/api/videos?name=a.mp4"), ("DELETE", "/api/videos/0123456789abcdef"), ("GET", "/nothing"),
+    ("POST", "/api/videos/0123456789abcdef/actions"), ("GET", "/api/videos/0123456789abcdef/frame"),
 ]  # fmt: skip
 
 
@@ -40,27 +40,27 @@ def test_the_token_is_good_for_one_visit(start: Start) -> None:
     assert visitor.ask(f"/?token={visitor.token}").status == 303
     assert visitor.ask("/").status == 200
     other = Visitor(visitor.port, visitor.said[-1].split("token=")[1], visitor.folder, [])
-    assert other.enter().ask("/api/options").status == 200
+    assert other.enter().ask("/api/videos").status == 200
 
 
 @pytest.mark.parametrize("host", ["evil.example", "evil.example:80", "127.0.0.1", "127.0.0.1:1", "", "[::1]"])
 def test_other_names_of_this_computer_are_refused(studio: Visitor, host: str) -> None:
-    answer = studio.ask("/api/options", Host=host or "x")
+    answer = studio.ask("/api/videos", Host=host or "x")
     assert answer.status == 403
 
 
 def test_other_sites_are_refused(studio: Visitor) -> None:
     for origin in ("http://evil.example", "null", "http://127.0.0.1:1", f"https://127.0.0.1:{studio.port}"):
-        assert studio.ask("/api/options", Origin=origin).status == 403
-        assert studio.ask("/api/projects?name=a.mp4", "POST", b"x", Origin=origin).status == 403
-    assert studio.ask("/api/projects?name=a.mp4", "POST", b"x", Origin="").status == 403
+        assert studio.ask("/api/videos", Origin=origin).status == 403
+        assert studio.ask("/api/videos?name=a.mp4", "POST", b"x", Origin=origin).status == 403
+    assert studio.ask("/api/videos?name=a.mp4", "POST", b"x", Origin="").status == 403
     for site in ("cross-site", "same-site"):
-        assert studio.ask("/api/options", Sec_Fetch_Site=site).status == 403
-    assert studio.ask("/api/options", Sec_Fetch_Site="same-origin", Origin=studio.origin).status == 200
+        assert studio.ask("/api/videos", Sec_Fetch_Site=site).status == 403
+    assert studio.ask("/api/videos", Sec_Fetch_Site="same-origin", Origin=studio.origin).status == 200
 
 
 def test_every_answer_is_strict(studio: Visitor) -> None:
-    for path in ("/", "/app.js", "/api/options", "/nothing", "/api/projects/0123456789abcdef"):
+    for path in ("/", "/app.js", "/api/videos", "/nothing", "/api/videos/0123456789abcdef"):
         headers = studio.ask(path).headers
         policy = headers["content-security-policy"]
         assert policy.startswith("default-src 'none'")
@@ -77,8 +77,8 @@ def test_every_answer_is_strict(studio: Visitor) -> None:
     "path",
     [
         "/../../etc/passwd", "/..%2f..%2fetc%2fpasswd", "/static/app.js", "/manifest.json", "/%2e%2e/project.json",
-        "/api/projects/..", "/api/projects/..%2f..", "/api/projects/%2e%2e%2f%2e%2e%2fetc/film",
-        "/api/projects/0123456789abcdef/runs/..%2f../result", "/api/projects/0123456789ABCDEF",
+        "/api/videos/..", "/api/videos/..%2f..", "/api/videos/%2e%2e%2f%2e%2e%2fetc/film",
+        "/api/videos/0123456789abcdef/runs/..%2f../result", "/api/videos/0123456789ABCDEF",
     ],
 )  # fmt: skip
 def test_no_way_leads_out_of_the_workspace(studio: Visitor, path: str) -> None:
@@ -89,7 +89,7 @@ def test_the_token_is_never_logged(start: Start, capfd: pytest.CaptureFixture[st
     visitor = start()
     token = visitor.token
     visitor.enter()
-    visitor.ask("/api/projects?secret=words")
+    visitor.ask("/api/videos?secret=words")
     visitor.ask(f"/?token={token}x")
     told = capfd.readouterr()
     assert token not in told.out + told.err

@@ -8,7 +8,7 @@ import av
 import numpy as np
 import pytest
 
-from motionveil import imaging
+from motionveil._core.planar import Planar
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.video import colour, open_source
 from motionveil.video.colour import HLG, PQ, YuvConverter, hlg_to_scene, over_black, pq_to_nits

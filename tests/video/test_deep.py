@@ -9,7 +9,6 @@ import av
 import numpy as np
 import numpy.typing as npt
 import pytest
-from motionveil.obfuscation.obfuscators import Selective
 
 import motionveil
 from motionveil._core.errors import InputError, OptionError
@@ -17,6 +16,7 @@ from motionveil._core.types import Colours, UInt16Array
 from motionveil.fillers import Filler, MotionNoise, SolidColour
 from motionveil.flow import DISFlow
 from motionveil.rendering.areas import Rectangle
+from motionveil.rendering.compositor import Compositor
 from motionveil.video import Encoding, VideoWriter, cover, open_source, probe
 from motionveil.video.colour import HLG, PQ, hlg_to_scene, nits_to_pq, pq_to_nits, scene_to_hlg, to_deep
 
@@ -58,9 +58,9 @@ def ramp_film(path: Path, primaries: int, transfer: int, *, mastering: bool = Fa
     return film, planes
 
 
-def veiled(filler: Filler, *, x: int = 0) -> Selective:
+def veiled(filler: Filler, *, x: int = 0) -> Compositor:
     """A method that covers 128 columns from x on, in all rows."""
-    return Selective(Rectangle(x, 0, 128, HEIGHT), filler, DISFlow())
+    return Compositor(Rectangle(x, 0, 128, HEIGHT), filler, DISFlow())
 
 
 def planes_of(path: Path) -> tuple[npt.NDArray[np.uint16], av.VideoFrame]:

@@ -9,9 +9,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-from motionveil.outputs.run_manifest import make_record, source_digest
 
 from motionveil.batch.paths import output_for, plan
+from motionveil.pipeline.analysis import film_digest
+from motionveil.pipeline.manifest import make_manifest
 from motionveil.video import VideoWriter, open_source, source_name
 from motionveil.video.files import is_numbered
 from motionveil.video.writer import Target, numbered_name
@@ -49,7 +50,7 @@ def test_films_of_any_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name
     assert sorted(path.name for path in Path().iterdir()) == sorted([name, f"{stem}_veiled.mp4"])
     with open_source(target) as source:
         assert sum(len(clip) for clip in source) == 3
-    record = make_record(source=name, digest=None, target=target, output=target, templates=[], settings={})
+    record = make_manifest(name, None, target, target)
     assert json.loads(record)["source"]["name"] == name
 
 
@@ -63,7 +64,7 @@ def test_a_file_called_like_standard_input(tmp_path: Path, monkeypatch: pytest.M
         with open_source(source) as opened:
             assert sum(len(clip) for clip in opened) == 3
     assert source_name("-") == "stdin"
-    assert source_digest("-") is None
+    assert film_digest("-") is None
 
 
 @pytest.mark.parametrize("name", ["50%discount.png", "50%d.png", "%s.png", "100%.png", "a%%b.png", "%0004x.png"])

@@ -9,7 +9,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from motionveil import Clip, Networks, OptionError, Rectangle, Where, imaging
+from motionveil import Clip, Networks, OptionError, Rectangle, Where
 from motionveil_bench.arrays import Float32Array
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation, Silhouette, Throughout, get_obfuscation
 

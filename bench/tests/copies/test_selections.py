@@ -62,9 +62,8 @@ def test_what_makes_no_sense(table: dict[str, object], words: str) -> None:
 
 
 def test_other_features_have_options_of_their_own() -> None:
-    other = _read(preset="paper_fast", features="dino_vits16", feature_options={"engine": "torch"}).preset
+    other = _read(preset="paper", features="dino_vits16", feature_options={"engine": "torch"}).preset
     assert (other.features, other.feature_options) == ("dino_vits16", {"engine": "torch"})
-    assert other.flow_options == {"scale": 0.5}
     assert _read(feature_options={"levels": 1}).preset.feature_options == {"levels": 1}
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import Clip, Encoding, InputError, OutputError, VideoWriter, drawing, imaging
+from motionveil import Clip, Encoding, InputError, OutputError, VideoWriter, drawing
 from motionveil._core.types import VideoInfo
 from motionveil_bench.datasets import Procedural
 from motionveil_bench.datasets.page import STRIPS, choose_clips, label_of, window_of, write_page

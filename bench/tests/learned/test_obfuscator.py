@@ -13,7 +13,7 @@ from tests.conftest import clips_of, textured
 from tests.pipeline.test_obfuscation import read, write
 
 import motionveil
-from motionveil import Clip, OptionError, imaging
+from motionveil import Clip, OptionError
 from motionveil_bench.arrays import UInt8Array
 from motionveil_bench.learned import DEGRADATIONS, Degradation, Fit, LearnedObfuscator
 from motionveil_bench.learned.degradations import PictureDegradation

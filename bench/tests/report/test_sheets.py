@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from motionveil import WeightsError, imaging
+from motionveil import WeightsError
 from motionveil._core.types import Frames, Picture, Point
 from motionveil.flow.motion import FlowEstimator
 from motionveil.networks.features import DescriptorGrid

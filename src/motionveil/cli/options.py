@@ -97,6 +97,8 @@ def _filler(text: str) -> tuple[str, dict[str, Any]]:
         key, _, value = setting.partition("=")
         if not (key.isidentifier() and value):
             raise ValueError(f"{setting!r} is not of the form OPTION=VALUE, such as sigma=20")
+        if key == "seed":
+            raise ValueError("a seed is given with --seed")
         options[key] = _value(value)
     return name, options
 

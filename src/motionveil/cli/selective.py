@@ -46,10 +46,6 @@ def command(source: str, output: str | None, **given: Any) -> None:
     By default it uses embedded networks. The paper's own are --features dino_vits8 --flow raft, which need weights,
     and templates that you click.
     """
-    say(
-        "motionveil: warning: this method leaves part of the original visible; to protect people, use: motionveil obfuscate",
-        error=True,
-    )
     of_flow = shared.given(given, "flow_weights", "flow_iterations", "flow_scale")
     flow = create(
         "flow", FLOW_ESTIMATORS, given["flow"], {name.removeprefix("flow_"): value for name, value in of_flow.items()}
@@ -59,6 +55,10 @@ def command(source: str, output: str | None, **given: Any) -> None:
     )
     read, encoding = shared.source_of(source), shared.make(Encoding, given)
     options = Options(
-        obfuscator=method, encoding=encoding, window=shared.window_of(given), **shared.given(given, "preview", "seed")
+        obfuscator=method,
+        encoding=encoding,
+        window=shared.window_of(given),
+        **shared.given(given, "preview", "seed", "overwrite"),
     )
     run_one(read, output_for(read, output, many=False, images=encoding.codec in ("png", "jpg")), options)
+    say("motionveil: warning: this method leaves part of the original visible; it is for research", error=True)

@@ -82,12 +82,9 @@ class Where:
         if isinstance(self.objects, str):
             raise OptionError(f"objects are a tuple of names, such as ({self.objects!r},)")
         if not (self.hide or self.areas or self.masks or self.objects or self.whole_frame):
-            raise OptionError(
-                "nothing would be hidden; give `hide`, `areas`, `masks`, `objects` or `whole_frame`"
-                + (" instead of `inverse`" if self.inverse else "")
-            )
+            raise OptionError("nothing would be hidden; give `hide`, `areas`, `masks`, `objects` or `whole_frame`")
         if self.whole_frame and self.inverse:
-            raise OptionError("the inverse of the whole frame hides nothing; omit `inverse` or `whole_frame`")
+            raise OptionError("the inverse of the whole frame hides nothing; choose one of them")
         if not 0 < self.strength <= 1:
             raise OptionError(f"the strength must be above 0 and at most 1, not {self.strength:g}")
         if any(pick.time < 0 for pick in self.keep):

@@ -289,5 +289,6 @@ def report_command(
 @click.option("--overwrite", is_flag=True, help="Overwrite existing output.")
 def apply_command(checkpoint: Path, source: str, output: Path, overwrite: bool) -> None:
     """Obfuscate a video with a CHECKPOINT of: motionveil bench learn"""
+    options = Options(obfuscator=load_learned(checkpoint), overwrite=overwrite)
     say("motionveil: warning: a learned method hides only what its training covered; check the result", error=True)
-    run_one(source, output, Options(obfuscator=load_learned(checkpoint), overwrite=overwrite))
+    run_one(source, output, options)
