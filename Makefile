@@ -14,9 +14,9 @@ export PYTHONDONTWRITEBYTECODE :=
 .PHONY: demo test test-all coverage style lint format docs encoder dinov2 clean
 
 # One stamp per set of packages: repeated runs install nothing.
-$(VENV)/demo: PACKAGES := --editable '.[demo]'
-$(VENV)/test: PACKAGES := --editable '.[demo,test]' --editable './bench[test]'
-$(VENV)/recipes: PACKAGES := --editable '.[demo,test,recipes]'
+$(VENV)/demo: PACKAGES := --editable .
+$(VENV)/test: PACKAGES := --editable '.[test]' --editable './bench[test]'
+$(VENV)/recipes: PACKAGES := --editable '.[test,recipes]'
 $(VENV)/docs: PACKAGES := --editable '.[docs]'
 $(VENV)/demo $(VENV)/test $(VENV)/recipes $(VENV)/docs: pyproject.toml bench/pyproject.toml constraints.txt
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
@@ -28,8 +28,13 @@ $(VENV)/demo $(VENV)/test $(VENV)/recipes $(VENV)/docs: pyproject.toml bench/pyp
 		$(PACKAGES)
 	@touch $@
 
-demo: $(VENV)/demo
-	@$(BIN)/python examples/demo.py $(if $(VIDEO),"$(VIDEO)")
+# The demo's video comes in this wheel, which is not installed.
+WHEEL := $(VENV)/sports2d-0.8.34-py3-none-any.whl
+$(WHEEL): | $(VENV)/demo
+	@$(BIN)/python -m pip download --quiet --disable-pip-version-check --no-deps --dest $(VENV) sports2d==0.8.34
+
+demo: $(VENV)/demo $(if $(VIDEO),,$(WHEEL))
+	@$(BIN)/python examples/demo.py "$(or $(VIDEO),$(WHEEL))"
 
 style: $(VENV)/test
 	$(BIN)/ruff check

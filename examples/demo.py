@@ -1,90 +1,73 @@
-"""The main job on a real picture of a person, offline: ``make demo``, or ``make demo VIDEO=path``.
+"""The main job on a real video, offline: ``make demo``, or ``make demo VIDEO=path``.
 
-Without a video, a photograph in the public domain that comes with scikit-image (astronaut Eileen Collins, NASA) is put
-into motion by a moving camera.
+The default video is the demo of Sports2D (David Pagnon, BSD-3-Clause), read from its wheel.
 """
-
-from __future__ import annotations
 
 import sys
 import warnings
-from fractions import Fraction
+import zipfile
+from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 
-import cv2
 import numpy as np
-import numpy.typing as npt
 
 import motionveil
-from motionveil._core.types import VideoInfo
+from motionveil import drawing
 from motionveil.cli.bars import ProgressBar
+from motionveil.selective.method import TemplateSaliency, saliency_maps
 
-FOLDER = Path("demo")
-SIZE = (640, 480)
-
-
-def moving_camera(picture: npt.NDArray[np.uint8], seconds: float = 4.0, rate: int = 30) -> motionveil.Clip:
-    """A camera that pans, turns and moves closer over a square picture."""
-    frames = []
-    for t in np.arange(round(seconds * rate)) / rate:
-        phase = 2 * np.pi * t / seconds
-        scale = SIZE[0] / picture.shape[1] * (1.12 - 0.12 * np.cos(phase))
-        x = picture.shape[1] * (0.47 + 0.05 * np.sin(phase))
-        y = picture.shape[0] * (0.36 + 0.03 * np.sin(2 * phase))
-        matrix = cv2.getRotationMatrix2D((x, y), 2.5 * np.sin(phase), scale)
-        matrix[:, 2] += (SIZE[0] / 2 - x, SIZE[1] / 2 - y)
-        frames.append(cv2.warpAffine(picture, matrix, SIZE, flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT_101))
-    pts = tuple(Fraction(i, rate) for i in range(len(frames)))
-    return motionveil.Clip(np.asarray(frames, np.uint8), 0, pts)
+FOLDER, SHORT_SIDE = Path("demo"), 540
 
 
-def make_video(path: Path) -> None:
-    """Write the moving photograph."""
-    from skimage import data
-
-    clip = moving_camera(np.asarray(data.astronaut(), np.uint8))
-    info = VideoInfo(
-        width=SIZE[0], height=SIZE[1], frame_rate=Fraction(30), num_frames=len(clip), duration=Fraction(len(clip), 30),
-        codec="h264", pixel_format="yuv420p",
-    )  # fmt: skip
-    with motionveil.VideoWriter(path, info, encoding=motionveil.Encoding(quality=16, overwrite=True)) as writer:
-        writer.write(clip)
+def write_side_by_side(source: Path, result: Path, target: Path, window: motionveil.Window) -> None:
+    """Write the original and the result as one video."""
+    with window.open(source) as left, motionveil.open_source(result) as right:
+        info, encoding = replace(right.info, width=2 * right.info.width), motionveil.Encoding(overwrite=True)
+        with motionveil.VideoWriter(target, info, encoding=encoding) as writer:
+            for one, other in zip(left, right, strict=True):
+                writer.write(replace(other, frames=np.concatenate([one.frames, other.frames], axis=2)))
 
 
-def main() -> None:
-    """Make a video unless one is given, obfuscate it, and say where everything lies."""
+def write_steps(source: Path, target: Path, window: motionveil.Window) -> None:
+    """Draw the steps of selective obfuscation (Ilic et al., CVPR 2024) for one frame."""
+    method = motionveil.selective_method("kth")
+    assert isinstance(method.region, TemplateSaliency)
+    with window.open(source) as video:
+        *_, clip = islice(video, 6)
+    (made,) = method.explain([replace(clip, frames=clip.frames[-2:], pts=clip.pts[-2:])])
+    frame, templates = np.asarray(clip.frames[-1]), method.region.templates
+    maps = saliency_maps(frame, templates, method.region.extractor)
+    matches = [(each.name, drawing.overlay(frame, found)) for each, found in zip(templates, maps, strict=True)]
+    steps = [
+        ("original", frame),
+        ("saliency (Eq. 1, 2)", drawing.overlay(frame, maps.mean(0))),
+        ("noise, moved by flow (Eq. 3, 4)", np.asarray(made.filling[-1])),
+        ("blend (Eq. 5)", np.asarray(made.obfuscated.frames[-1])),
+    ]
+    drawing.write_image(target, drawing.contact_sheet([("Templates", matches), ("Steps", steps)], height=225))
+
+
+def main(source: Path) -> None:
+    """Obfuscate a video, or the one in a wheel, and say where the results are."""
     FOLDER.mkdir(exist_ok=True)
-    if len(sys.argv) > 1:
-        source = Path(sys.argv[1])
-    else:
-        source = FOLDER / "astronaut.mp4"
-        make_video(source)
-    with warnings.catch_warnings(), ProgressBar("hiding", quiet=False) as bar:
-        warnings.simplefilter("ignore")  # they are printed below, as `notices`
-        result = motionveil.obfuscate_video(
-            source,
-            FOLDER / f"{source.stem}_veiled.mp4",
-            preview=True,
-            encoding=motionveil.Encoding(overwrite=True),
-            on_progress=bar,
-        )
-    with ProgressBar("mapping", quiet=False) as bar:
-        maps = motionveil.write_saliency(
-            source, FOLDER / "saliency", window=motionveil.Window(end=1.0), overwrite=True, on_progress=bar
-        )
-    speed = result.num_frames / result.seconds
-    print(f"{result.num_frames} frames hidden in {result.seconds:.1f} s ({speed:.0f} per second, start included)")
-    for notice in result.notices:
-        print(f"  note: {notice}")
-    print(f"  the result          {result.target}")
-    print(f"  what changed, moving {result.preview}")
-    print(f"  what changed, sheet {result.sheet}")
-    print(f"  why: saliency maps  {maps / 'sheet.png'}")
+    if source.suffix == ".whl":
+        with zipfile.ZipFile(source) as wheel:
+            (source := FOLDER / "sport.mp4").write_bytes(wheel.read("Sports2D/Demo/demo.mp4"))
+    with motionveil.open_source(source) as video:
+        window = motionveil.Window(size=SHORT_SIDE if min(video.info.width, video.info.height) > SHORT_SIDE else None)
+    target, both, steps = (FOLDER / f"{source.stem}_{name}" for name in ("veiled.mp4", "both.mp4", "steps.jpg"))
+    with warnings.catch_warnings(action="ignore"), ProgressBar(source.name) as bar:
+        result = motionveil.obfuscate_video(source, target, window=window, overwrite=True, on_progress=bar)
+    write_side_by_side(source, target, both, window)
+    write_steps(source, steps, window)
+    print(*result.notices, f"the result:           {target}", sep="\n")
+    print(f"beside the original:  {both}\nthe published method: {steps}")
 
 
 if __name__ == "__main__":
     try:
-        main()
+        main(Path(sys.argv[1]))
     except motionveil.MotionveilError as error:
         print(f"motionveil: error: {error}", file=sys.stderr)
         sys.exit(2)

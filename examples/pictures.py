@@ -1,46 +1,48 @@
-"""The pictures of the documentation: ``python examples/pictures.py CLIPS`` after ``make demo``.
+"""The pictures of the documentation: ``python examples/pictures.py VIDEO [SCENE]``.
 
-CLIPS is a folder with the clips named below; THIRD_PARTY.md says where they are from.
+They show pexels_gym.mp4; THIRD_PARTY.md says where it is from.
 """
 
-from __future__ import annotations
-
 import sys
+import tempfile
 from pathlib import Path
 
 import numpy as np
-import numpy.typing as npt
+from demo import write_steps
 from PIL import Image
 
 import motionveil
 from motionveil import drawing
-from motionveil.pipeline.methods import build_obfuscator
 
 IMAGES = Path(__file__).resolve().parent.parent / "docs" / "images"
-FILM, BEGIN, END = "pexels_gym.mp4", 8.0, 11.6
-Frames = list[npt.NDArray[np.uint8]]
+FILM, STILL = motionveil.Window(8.0, 11.6, size=540), motionveil.Window(9.0, 9.5, size=540)
+FILLERS = ("stand_in", "skeleton", "motion_noise", "figure_and_ground", "solid", "inpaint", "blur", "pixelate")
 
 
-def before_and_after(path: Path, start: float, end: float, size: int) -> tuple[Frames, Frames]:
-    """The frames of a part of a video, and what `secure` makes of them."""
-    method = build_obfuscator(seed=1)
-    with motionveil.open_source(path, start=start or None, end=end, size=size) as source:
-        found = list(method.explain(source))
-    return (
-        [np.asarray(frame) for each in found for frame in each.original.frames],
-        [np.asarray(frame) for each in found for frame in each.obfuscated.frames],
-    )
+def frames_of(path: Path, window: motionveil.Window) -> list[np.ndarray]:
+    """The frames in a part of a video."""
+    with window.open(path) as video:
+        return [np.asarray(frame) for clip in video for frame in clip.frames]
 
 
-def main() -> None:
-    """Write the picture of the demo, and a short film before and after."""
-    sheet = motionveil.read_picture("demo/astronaut_veiled.sheet.png")
-    drawing.write_image(IMAGES / "demo.jpg", sheet[: sheet.shape[0] // 2])
-    clips = Path(sys.argv[1])
-    pairs = zip(*before_and_after(clips / FILM, BEGIN, END, 360), strict=True)
-    first, *rest = [Image.fromarray(np.vstack(pair)).resize((560, 630)) for pair in list(pairs)[::2]]
-    first.save(IMAGES / "stand_ins.webp", save_all=True, append_images=rest, duration=80, loop=0, quality=45, method=6)
+def rendered(source: Path, scene: motionveil.Scene, window: motionveil.Window, filler: str) -> list[np.ndarray]:
+    """The same with a filler."""
+    with tempfile.TemporaryDirectory() as folder:
+        result = motionveil.obfuscate_video(
+            source, f"{folder}/a.mp4", scene=scene, window=window, filler=filler, seed=1
+        )
+        return frames_of(result.target, motionveil.Window())
+
+
+def main(source: Path, scene: motionveil.Scene) -> None:
+    """Write a short film before and after, a sheet of fillers, and the steps of the published method."""
+    pairs = [*zip(frames_of(source, FILM), rendered(source, scene, FILM, "stand_in"), strict=True)]
+    first, *rest = (Image.fromarray(drawing.thumbnail(np.hstack(pair), 338)) for pair in pairs[::2])
+    first.save(IMAGES / "stand_ins.webp", save_all=True, append_images=rest, duration=80, loop=0, quality=55)
+    tiles = [(name, rendered(source, scene, STILL, name)[-1]) for name in FILLERS]
+    drawing.write_image(IMAGES / "fillers.jpg", drawing.contact_sheet([("", tiles[:4]), ("", tiles[4:])], height=225))
+    write_steps(source, IMAGES / "steps.jpg", STILL)
 
 
 if __name__ == "__main__":
-    main()
+    main(Path(sys.argv[1]), motionveil.Scene.open(sys.argv[2]) if sys.argv[2:] else motionveil.analyse(sys.argv[1]))

@@ -6,6 +6,8 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 * People exposed: less than 90 % of their mask is covered.
 * Scene changed: pixels that differ by more than 20 levels, and lie more than 3 % of the short side away from people.
 * With ``--detector``: people and objects that DETR finds again in the result, and people that it finds there alone.
+* With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands (install mediapipe 0.10)
+  finds again in the result, within a fifth of the hand's size of where it finds them in the original.
 
 Scenes and results that are in the output folder already are used again.
 """
@@ -152,6 +154,27 @@ def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Net
     return counts
 
 
+def judge_fingers(clip: Path, options: argparse.Namespace, networks: motionveil.Networks) -> Counter[str]:
+    from mediapipe.python.solutions.hands import Hands
+
+    def hands_in(video: Path) -> Iterator[np.ndarray]:
+        """The joints (hands, 21, 2) in every second frame."""
+        with Hands() as estimator:
+            for frame in frames_at(video, range(0, 1000, 2)).values():
+                hands = estimator.process(frame).multi_hand_landmarks or []
+                points = [[(point.x, point.y) for point in hand.landmark] for hand in hands]
+                yield np.reshape(points, (-1, 21, 2)) * frame.shape[1::-1]
+
+    result, counts = options.output / "default" / f"{clip.stem}.mp4", Counter[str]()
+    if not result.exists():
+        motionveil.obfuscate_video(clip, result, networks=networks)
+    for expected, found in zip(hands_in(clip), hands_in(result), strict=True):
+        for hand in expected:
+            is_near = np.linalg.norm(found - hand, axis=2) <= 0.2 * np.ptp(hand, axis=0).max()
+            count(counts, "finger joints found again", is_near.mean(1).max(initial=0))
+    return counts
+
+
 def line(name: str, counts: Counter[str]) -> str:
     names = [key[3:] for key in sorted(counts) if key.startswith("of ")]
     shares = (f"{key} {100 * counts[key] / counts['of ' + key]:.1f} % of {counts['of ' + key]}" for key in names)
@@ -165,10 +188,14 @@ def main() -> None:
     parser.add_argument("-o", "--output", type=Path, required=True)
     parser.add_argument("--detector", nargs="?", const="facebook/detr-resnet-50")
     parser.add_argument("--cover-only", action="store_true", help="do not render; count the exposed people only")
+    parser.add_argument("--fingers", action="store_true")
     options, networks, total = parser.parse_args(), motionveil.Networks(), Counter[str]()
     detect = options.detector and load_detector(options.detector)
-    for clip in clips_in(options.data, options.clips):
-        counts = judge_clip(clip, options, networks, detect)
+    signs = sorted((options.data / "clips" / "asl").glob("*.mkv"))
+    for clip in signs if options.fingers else clips_in(options.data, options.clips):
+        counts = (
+            judge_fingers(clip, options, networks) if options.fingers else judge_clip(clip, options, networks, detect)
+        )
         print(line(clip.stem, counts), flush=True)
         total.update(counts)
     print(line("all", total))

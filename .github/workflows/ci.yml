@@ -49,9 +49,9 @@ jobs:
           cache-dependency-path: constraints.txt
       # constraints.txt holds the versions that were tested on Linux with Python 3.11; elsewhere the ranges decide.
       - if: runner.os == 'Linux' && matrix.python == '3.11'
-        run: python -m pip install --constraint constraints.txt --editable '.[demo,test,browser-tests]' --editable './bench[test]'
+        run: python -m pip install --constraint constraints.txt --editable '.[test,ci]' --editable './bench[test]'
       - if: runner.os != 'Linux' || matrix.python != '3.11'
-        run: python -m pip install --editable ".[demo,test]" --editable "./bench[test]"
+        run: python -m pip install --editable ".[test]" --editable "./bench[test]"
       - run: python -m pytest --numprocesses auto --dist loadfile -m "not slow and not gpu and not weights"
 
   coverage:
@@ -112,7 +112,7 @@ jobs:
       - run: |
           motionveil --version
           motionveil doctor
-          motionveil obfuscate docs/images/demo.jpg -o out.png
+          motionveil obfuscate docs/images/fillers.jpg -o out.png
           test -s out.png
 
   docs:
@@ -137,5 +137,5 @@ jobs:
       - run: docker build --tag motionveil .
       - run: |
           docker run --rm --network none --user "$(id -u):$(id -g)" --volume "$PWD/docs/images:/work" motionveil \
-            obfuscate demo.jpg -o out.png
+            obfuscate fillers.jpg -o out.png
           test -s docs/images/out.png

@@ -64,11 +64,11 @@ import numpy as np, motionveil
 image = np.random.default_rng(0).integers(90, 110, (96, 128, 3), np.uint8)
 image[30:60, 40:80] = 200, 30, 30
 extractor = motionveil.ViTEncoder("dinov2_vits14", short_side=112)
-library = motionveil.built_in_library().with_template(
-    motionveil.make_object_template("box", image, [motionveil.Point(60, 45)], extractor)
-)
-method = motionveil.build_obfuscator(hide="person,box", library=library, filler=motionveil.SolidColour(colour="black"))
-(result,) = motionveil.obfuscate_frames([image], obfuscator=method)
+from motionveil._core.types import Point
+library = motionveil.TemplateLibrary([motionveil.make_object_template("box", image, [Point(60, 45)], extractor)])
+library = library.with_templates(motionveil.selective.templates.built_in_library())
+settings = motionveil.Settings(filler="solid", filler_options={"colour": "black"})
+result = motionveil.obfuscate_image(image, hide="person,box", library=library, settings=settings)
 print(result[45, 60].max(), result[88, 5].min() > 80)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)

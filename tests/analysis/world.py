@@ -56,6 +56,7 @@ class ColourFinder:
 
     score: Callable[[int], float] = lambda left: 0.9
     saturation: int = 60
+    has_heads: bool = False
     looks: list[int] = field(default_factory=list)
 
     def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> tuple[list[Detection], None]:
@@ -65,6 +66,11 @@ class ColourFinder:
         parts[: TOP + 15] = 1 + BODY_PARTS.index("cheek")
         found = (cropped(parts * (numbers == number), (0, 0, 0, 0), 1.0) for number in range(1, count))
         people = [replace(each, score=self.score(each.left)) for each in found if each and each.cells.size > 30]
+        if self.has_heads:
+            people = [
+                replace(each, head=np.array([each.left + 10, TOP + 8, 6, 0, 1, 0, 0, -1, 1, 0], np.float32))
+                for each in people
+            ]
         return [each for each in people if each.score], None
 
 

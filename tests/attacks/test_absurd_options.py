@@ -34,7 +34,7 @@ TEXTS = (
 )  # fmt: skip
 BASES: dict[str, tuple[str, ...]] = {
     "obfuscate": ("a.png", "-o", "out.png", "--overwrite"),
-    "selective": ("a.png", "-o", "out.png", "--overwrite", "--short-side", "56"),
+    "selective": ("a.png", "-o", "out.png", "--overwrite"),
     "analyse": ("a.png", "-o", "a.scene", "--overwrite"),
     "people": ("a.png", "-o", "people.png", "--overwrite"),
     "export": ("none.scene", "-o", "a.csv", "--overwrite"),

@@ -77,7 +77,7 @@ def test_hostile_libraries_are_refused(name: str, run: Run, tmp_path: Path) -> N
 
 @pytest.mark.parametrize("name", ["Person", "PERSON", "Face", "aLL", "Nothing", "Hair", "Other_Person"])
 def test_no_template_takes_the_place_of_a_group(name: str, run: Run, tmp_path: Path) -> None:
-    path = library_file(user_library_path(), {"x": entry(name=name)}, {"x": UNIT})
+    library_file(user_library_path(), {"x": entry(name=name)}, {"x": UNIT})
     assert "invalid template name" in complaint(run("template", "list"))
     with pytest.raises(TemplateError, match="invalid template name"):
         Template(name, UNIT, "f", "o")
@@ -87,7 +87,7 @@ def test_no_template_takes_the_place_of_a_group(name: str, run: Run, tmp_path: P
 
 def test_escapes_are_shown(run: Run, tmp_path: Path) -> None:
     told = entry(fingerprint="f\x1b]0;title\x07", origin="a\x1b[2Jb\nmine            built in\u202e")
-    path = library_file(user_library_path(), {"x": told}, {"x": np.array([1, 0], np.float32)})
+    library_file(user_library_path(), {"x": told}, {"x": np.array([1, 0], np.float32)})
     out = run("template", "list")[1]
     assert r"a\x1b[2Jb\nmine            built in\u202e" in out
     assert not set(out) & set("\x1b\x07\u202e\r")

@@ -95,10 +95,10 @@ def test_options_reach_the_manifest(run: Run, video: Path, tmp_path: Path) -> No
 
 def test_the_published_method_repeats_with_a_seed(run: Run, video: Path, tmp_path: Path) -> None:
     for name in ("a.mkv", "b.mkv"):
-        code, _, err = run("selective", video, "-o", tmp_path / name, "--seed", 1, "--short-side", 56, "--end", 0.1)
+        code, _, err = run("selective", video, "-o", tmp_path / name, "--seed", 1, "--end", 0.05)
         assert (code, "leaves part of the original visible" in err) == (0, True)
     assert np.array_equal(read(tmp_path / "a.mkv")[0], read(tmp_path / "b.mkv")[0])
-    assert np.abs(read(tmp_path / "a.mkv")[0].astype(int) - read(video)[0][:3]).mean() > 3
+    assert np.abs(read(tmp_path / "a.mkv")[0].astype(int) - read(video)[0][:2]).mean() > 3
 
 
 def test_a_template_is_added_used_and_removed(run: Run, tmp_path: Path, rng: np.random.Generator) -> None:
@@ -106,7 +106,7 @@ def test_a_template_is_added_used_and_removed(run: Run, tmp_path: Path, rng: np.
     picture[66:126, 170:230] = 250
     drawing.write_image(image, picture)
     assert run("template", "add", "logo", "--image", image, "--point", "200,96", "--short-side", 196)[0] == 0
-    assert "exists" in complaint(run("template", "show", "logo", "--image", image, "-o", image))
+    assert "the input itself" in complaint(run("template", "show", "logo", "--image", image, "-o", image))
     assert run("template", "show", "logo", "--image", image, "-o", tmp_path / "show.png")[0] == 0
     assert re.search(r"^logo +dinov2.* a.png", run("template", "list")[1], re.MULTILINE)
     assert run("obfuscate", image, "--hide", "logo", "--filler", "solid:colour=black")[0] == 0

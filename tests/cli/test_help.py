@@ -17,7 +17,7 @@ from motionveil.cli.commands import analyse, audit
 from motionveil.cli.obfuscate import command as obfuscate
 from motionveil.cli.root import root
 from motionveil.cli.selective import command as selective
-from motionveil.cli.terminal import OPTIONS, with_options
+from motionveil.cli.terminal import with_options
 from motionveil.cli.weights import import_ as import_weights
 
 
@@ -92,10 +92,9 @@ def test_messages_name_parameters_and_the_command_line_its_options() -> None:
         for node in ast.walk(ast.parse(path.read_text("utf-8"))):
             if isinstance(node, ast.Raise):
                 used |= set(re.findall(r"`(\w+)(?:=[^`]*)?`", ast.unparse(node)))
-    assert used <= set(OPTIONS)
     commands = [obfuscate, analyse, audit, selective, import_weights]
     known = {name for command in commands for parameter in command.params for name in parameter.opts}
-    assert set(OPTIONS.values()) <= known
+    assert {with_options(f"`{name}`").split()[0] for name in used} <= known
 
 
 def test_help_fits_two_screens() -> None:

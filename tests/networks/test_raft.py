@@ -34,7 +34,7 @@ from ..golden.make_raft import (
 torch = pytest.importorskip("torch", reason="RAFT needs torch: pip install 'motionveil[torch]'")
 
 from motionveil.networks.engine.openvino import import_openvino  # noqa: E402
-from motionveil.networks.raft import (
+from motionveil.networks.raft import (  # noqa: E402
     ARCHITECTURES,
     RAFT,
     CorrelationVolume,

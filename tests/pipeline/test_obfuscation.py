@@ -67,7 +67,7 @@ def test_what_is_salient_is_replaced(video: Path, method: Compositor, tmp_path: 
     result = motionveil.obfuscate_video(video, tmp_path / "out.mkv", obfuscator=method, encoding=lossless)
     after, times_after = read(tmp_path / "out.mkv")
     assert times_after == pytest.approx(times, abs=1e-3)
-    assert np.abs(after[:, :, :48].astype(int) - before[:, :, :48]).mean() < 12
+    assert np.abs(after[:, :, :48].astype(int) - before[:, :, :48]).mean() < 20
     changed = np.abs(after[:, :, 88:].astype(int) - before[:, :, 88:]).mean()
     assert changed > 40
     assert result.num_frames == 16

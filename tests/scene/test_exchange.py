@@ -26,7 +26,7 @@ def video(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def scene(video: Path) -> Iterator[Scene]:
-    with analyse(video, video.with_suffix(".scene"), networks=ColourNetworks()) as scene:
+    with analyse(video, video.with_suffix(".scene"), networks=ColourNetworks(ColourFinder(has_heads=True))) as scene:
         yield scene
 
 

@@ -36,8 +36,10 @@ def test_equation_1(rng: np.random.Generator) -> None:
     assert mean == pytest.approx(0.5)
 
 
-def test_equations_3_and_4() -> None:
-    (noise,) = WarpedNoise(seed=1).stream(with_motion(clips_of(np.zeros((3, 32, 48, 3), np.uint8)), ConstantFlow(2, 0)))
+def test_equations_3_and_4(rng: np.random.Generator) -> None:
+    picture = textured(32, 48, rng)
+    frames = np.stack([np.roll(picture, 2 * t, axis=1) for t in range(3)])
+    (noise,) = WarpedNoise(seed=1).stream(with_motion(clips_of(frames), ConstantFlow(2, 0)))
     assert (np.min(noise), np.max(noise)) == pytest.approx((255 * 0.225, 255 * 0.675), abs=1)
     # Every frame is one step from the first.
     assert np.array_equal(noise[1], np.roll(noise[0], 2, axis=1))

@@ -9,6 +9,7 @@ import av
 import numpy as np
 import numpy.typing as npt
 import pytest
+from motionveil.selective.method import WarpedNoise
 
 import motionveil
 from motionveil._core.errors import InputError, OptionError
@@ -124,7 +125,7 @@ def deep_frames(path: Path) -> UInt16Array:
 def test_noise_is_not_blinding(tmp_path: Path, transfer: int) -> None:
     film, _ = ramp_film(tmp_path / "in.mkv", 9, transfer)
     target = tmp_path / "a.mkv"
-    method = veiled(MotionNoise(statistics="uniform"))
+    method = veiled(WarpedNoise(statistics="uniform"))
     motionveil.obfuscate_video(film, target, obfuscator=method, encoding=Encoding(codec="ffv1", colours="keep"))
     noise = (deep_frames(target)[:, :, :128] / 65535).astype(np.float32)
     nits = pq_to_nits(noise)

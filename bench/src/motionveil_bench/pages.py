@@ -11,9 +11,12 @@ from .settings import ASSETS
 def render_page(template: str, **shown: Any) -> str:
     """Render a template with these values. HTML templates are autoescaped."""
     environment = Environment(
-        loader=FileSystemLoader(ASSETS), autoescape=template.endswith(".html.j2"), undefined=StrictUndefined,
-        trim_blocks=True, keep_trailing_newline=True,
-    )  # fmt: skip
+        loader=FileSystemLoader(ASSETS),
+        autoescape=template.endswith(".html.j2"),
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        keep_trailing_newline=True,
+    )
     return environment.get_template(template).render(shown)
 
 

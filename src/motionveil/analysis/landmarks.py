@@ -34,7 +34,7 @@ def with_colours(person: Detection, picture: UInt8Array) -> Detection:
     """Set the colours of somebody, given the frame on the grid, (rows, columns, 3) uint8 RGB."""
     # Coarse in lightness, finer in hue. The most saturated colours share the outermost bins.
     lab = cv2.cvtColor(picture[slices(person.box)], cv2.COLOR_RGB2Lab).clip((0, 64, 64), (255, 191, 191))
-    mask = person.silhouette.view(np.uint8)
+    mask = (person.silhouette if person.silhouette.any() else person.cells > 0).view(np.uint8)
     counts = cv2.calcHist([lab.astype(np.uint8)], [0, 1, 2], mask, [4, 16, 16], [0, 256, 64, 192, 64, 192])
     return replace(person, colours=np.sqrt(counts.ravel() / max(1.0, float(counts.sum())), dtype=np.float32))
 

@@ -124,7 +124,7 @@ class PeopleFinder:
     def _reconsidered(
         self, frame: UInt8Array, boxes: Float32Array, found: Sequence[Detection], opinion: Opinion
     ) -> Opinion:
-        """Look closely at those of the segmenter's boxes (n, 5) that DINOv2 has overruled. A head ends its objection."""
+        """Look closely at the segmenter's boxes (n, 5) that DINOv2 has overruled. A head ends its objection."""
         covered, scale = union(found, opinion.grid), opinion.grid[0] / len(frame)
         for left, top, right, bottom in np.rint(boxes[boxes[:, 4] >= _DISPUTED, :4] * scale).astype(int).tolist():
             box = left, top, right, bottom

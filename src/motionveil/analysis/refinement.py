@@ -233,8 +233,8 @@ def carried(
 ) -> Iterator[Keyframe]:
     """Cover those whom the networks missed, in the keyframes that follow a detection, or that precede it.
 
-    Through a gap, they are followed by flow from both ends. Otherwise somebody is still there while their place is unchanged. backwards: whether the
-    keyframes come in reverse order.
+    Through a gap, they are followed by flow from both ends, and the straight way between these is covered too.
+    Otherwise they are still there while their place is unchanged. backwards: whether keyframes come in reverse order.
     """
     missing: dict[int, _Missing] = {}
     before = None
@@ -285,7 +285,14 @@ def _followed(
         return None
     # What is uncertain is covered, but no figure is made up for it.
     is_evident = not is_behind and (is_brief or (is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2))
-    return now, place if is_evident else place.as_fringe()
+    assumed = place if is_evident else place.as_fringe()
+    if gap is not None:  # flow lags behind those who are small and fast
+        way = [
+            np.interp(keyframe.time, [each.time for each in gap], axis)
+            for axis in np.transpose([_centre(each.box) for each in gap])
+        ]
+        assumed = united(assumed, place.as_fringe().shifted(*(way - _centre(place.box))))
+    return now, assumed
 
 
 def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:

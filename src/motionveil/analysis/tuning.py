@@ -7,7 +7,7 @@ from dataclasses import dataclass
 class Tuning:
     """Times are in seconds, differences in grey levels, and similarities and shares from 0 to 1.
 
-    `python -m scripts.rules` switches each rule off, by one of these numbers, and shows what it is good for.
+    `python -m scripts.tracking rules` switches each rule off, by one of these numbers, and shows what it is good for.
     """
 
     # Keyframes
@@ -44,4 +44,4 @@ class Tuning:
     hold: float = 0.4  # for which a place stays covered before and after a track, even if it changes
     sliver: float = 0.2  # of a person: they have left if less is seen at an edge, and are hidden if more is overlapped
     border: float = 0.12  # of the picture, in which people may come and go without a moment to check
-    look_ahead: float = 1.0  # of sources that can be read only once
+    look_ahead: float = 0.6  # of sources that can be read only once; smoothing adds 0.4

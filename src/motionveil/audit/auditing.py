@@ -1,4 +1,4 @@
-"""Looks for people and text in the original, more eagerly than the analysis does, and checks that they were replaced."""
+"""Looks for people and text in the original, more eagerly than the analysis, and checks that they were replaced."""
 
 from __future__ import annotations
 

@@ -81,9 +81,17 @@ class Ledger:
         """Record the start of an attempt. settings: see `Options.digest`."""
         self._run("UPDATE files SET attempts = attempts + 1 WHERE name = ?", self._name(output))
         self._update(
-            output, state="running", settings=settings, input_mark=mark(source), began=_now(), input=None, output=None,
-            output_mark=None, error=None, ended=None,
-        )  # fmt: skip
+            output,
+            state="running",
+            settings=settings,
+            input_mark=mark(source),
+            began=_now(),
+            input=None,
+            output=None,
+            output_mark=None,
+            error=None,
+            ended=None,
+        )
 
     def complete(self, output: Path) -> None:
         """Record that an output is complete."""

@@ -136,9 +136,8 @@ def audit(original: str, output: str, directory: Path | None, **options: Any) ->
     visible = (f"{each.time:.1f} s: {each.what}, {each.share:.0%} unchanged" for each in found.findings[:10])
     for line in (*visible, *found.metadata):
         tell(line)
-    tell(
-        f"{directory / 'report.html'}  ({'nothing was found' if found.is_clean else 'check it'}; {found.num_frames} frames)"
-    )
+    verdict = "nothing was found" if found.is_clean else "check it"
+    tell(f"{directory / 'report.html'}  ({verdict}; {found.num_frames} frames)")
     return 0 if found.is_clean else 1
 
 

@@ -72,7 +72,7 @@ def _person(text: str) -> Pick | int:
 @option("-o", "File, or folder. Default: NAME_veiled next to the input.", "--output", type=click.Path())
 @option(
     "--hide",
-    "person (default), head, face, hair, hand, arm, torso, leg, plate, text, your own templates, everything, or nothing.",
+    "person (default), head, face, hair, hand, arm, torso, leg, plate, text, your templates, everything, nothing.",
     type=NAMES,
 )
 @option(
@@ -184,7 +184,7 @@ def _options(given: Mapping[str, Any]) -> Options:
         is_independent = options.filler_for(where, scene).independent
     parts = {*Wanted.of(where).parts}
     warnings = {
-        "blur, pixelation and mean colours can be partly reversed; choose --filler stand_in or solid": not is_independent,
+        "this filler can be partly reversed; choose --filler stand_in or solid": not is_independent,
         "parts of the head stay visible, and faces identify people; choose --hide head or person": parts
         and not parts >= {*GROUPS["head"]},
         "the scene says that some people stay visible": where.keeps_people

@@ -43,7 +43,7 @@ def with_options(message: str) -> str:
         flag = _OPTIONS.get(name, f"--{name.replace('_', '-')}")
         return flag if value in (None, "True") else " ".join([flag, value.strip('"')])
 
-    return re.sub(r"`(\w+)(?:=([^`]*))?`", option, message)
+    return re.sub(r"(?<![\w/])`(\w+)(?:=([^`]*))?`(?!\.?\w)", option, message)
 
 
 def say_failures(errors: Collection[str], total: int) -> None:

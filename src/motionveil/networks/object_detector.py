@@ -81,6 +81,7 @@ def silence_logging() -> None:
 
 
 def load_model(folder: Path) -> Any:
+    """Load a detector of transformers from a folder, without pickle."""
     config = transformers.AutoConfig.from_pretrained(folder)
     state: dict[str, Tensor] = {}
     given: Any = getattr(config, "backbone_config", None)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Sequence
-from contextlib import ExitStack
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from importlib.metadata import version
 from math import ceil
@@ -78,20 +78,27 @@ def analyse(
     job = Analysis(source, wanted, settings or Settings(), window or Window(), None if tracks is None else Path(tracks))
     if target is None:
         return job.run(None, networks, workers, on_progress)
-    target, unfinished = Path(target), Path(f"{target}{UNFINISHED}")
-    _check_target(target, source, overwrite=overwrite)
+    _check_target(Path(target), source, overwrite=overwrite)
+    with _unfinished(Path(target), overwrite=overwrite) as path:
+        job.run(path, networks, workers, on_progress).close()
+    return Scene.open(target)
+
+
+@contextmanager
+def _unfinished(target: Path, *, overwrite: bool) -> Iterator[Path]:
+    """The path to write a scene to. It becomes the target at the end, and is kept if the analysis can be continued."""
+    path = Path(f"{target}{UNFINISHED}")
     try:
         with locked(target, seconds=0), ExitStack() as stack:
             stack.callback(remove, target.with_name(f".{target.name}.lock"))
             try:
-                job.run(unfinished, networks, workers, on_progress).close()
+                yield path
             except InputError:  # it would fail again
-                remove(unfinished)
+                remove(path)
                 raise
-            move_into_place(unfinished, target, overwrite=overwrite, private=True)
+            move_into_place(path, target, overwrite=overwrite, private=True)
     except OSError as error:
         raise OutputError(f"{target} cannot be written ({error.strerror}); choose another folder") from error
-    return Scene.open(target)
 
 
 def _check_target(target: Path, source: str | Path | int, *, overwrite: bool) -> None:

@@ -37,7 +37,7 @@ def camera_matrix(flow: Float32Array | None, hidden: Mask, size: tuple[int, ...]
 
 
 def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
-    """Copy what is visible of an image (H, W, 3) into a plate (H, W, 4), whose last channel is 255 where it is known."""
+    """Copy what is visible of an image (H, W, 3) into a plate (H, W, 4), whose last channel is 255 where known."""
     visible = imaging.resize_map((~hidden).view(np.uint8), (image.shape[0], image.shape[1]))
     return cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate)
 

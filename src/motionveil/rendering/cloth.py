@@ -14,7 +14,7 @@ _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
 
 
 def draw_texture(generator: np.random.Generator) -> Float32Array:
-    """A periodic texture (n, n, 2): the height of folds relative to a person's size, and the brightness of the grain."""
+    """A periodic texture (n, n, 2): the height of folds relative to a person's size, and the grain's brightness."""
     y, x = np.meshgrid(*[np.fft.fftfreq(_SIDE) * _SIDE / 2] * 2, indexing="ij")
 
     def noise(across: float, along: float, shear: float = 0.0) -> Float32Array:
@@ -49,7 +49,7 @@ class Cloth:
         self._offsets = mean + (1 - _STIFFNESS) * blurred((offsets - mean) * weights[..., None], 0.7)
 
     def sample(self, window: Window) -> tuple[Float32Array, Float32Array]:
-        """The height of the folds in pixels of a window, and the brightness of the grain around 0."""
+        """The height of the folds in pixels of a window, and the grain's brightness around 0."""
         scale = np.divide(self._offsets.shape[1::-1], self._grid[::-1])
         matrix = np.column_stack([np.diag(scale / window.scale), scale * (window.origin + 0.5) - 0.5])
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP

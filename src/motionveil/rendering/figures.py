@@ -164,7 +164,7 @@ def _body(
 def _shape(
     person: Silhouette, keypoints: Float32Array, arms: Sequence[_Arm], head: Head | None, window: Window, size: float
 ) -> tuple[Float32Array, Float32Array, Float32Array, Float32Array]:
-    """Maps from 0 to 1 in a window: of the body, its trousers, its shoes and its skin. size: of the person, in pixels."""
+    """Maps from 0 to 1 in a window: of body, trousers, shoes and skin. size: of the person, in pixels."""
     matrix = np.column_stack([np.eye(2) * window.scale, window.pixels(np.array(person.box, np.float32))])
 
     def part(values: Sequence[int]) -> Float32Array:

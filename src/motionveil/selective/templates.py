@@ -19,7 +19,7 @@ from .. import imaging
 from .._core.atomic_files import locked, write_file
 from .._core.errors import OptionError, TemplateError
 from .._core.types import BODY_PARTS, Float32Array, Mask, Point, UInt8Array
-from ..networks.features import FeatureExtractor
+from ..networks.features import DescriptorGrid, FeatureExtractor
 from ..networks.weights import ASSETS
 from ..scene.scene import AREA, MANUAL, SIGNS
 
@@ -89,10 +89,13 @@ class Template:
         vector, texts = cast(Any, self.vector), cast(tuple[Any, Any], (self.fingerprint, self.origin))
         if not (
             all(isinstance(text, str) and len(text) <= _MOST_TEXT for text in texts)
-            and isinstance(vector, np.ndarray) and vector.dtype.kind == "f" and vector.ndim == 1
-            and vector.size <= _MOST_CHANNELS and abs(float(np.linalg.norm(vector)) - 1) < 1e-3
+            and isinstance(vector, np.ndarray)
+            and vector.dtype.kind == "f"
+            and vector.ndim == 1
+            and vector.size <= _MOST_CHANNELS
+            and abs(float(np.linalg.norm(vector)) - 1) < 1e-3
             and -1 <= self.span[0] < self.span[1] <= 1
-        ):  # fmt: skip
+        ):
             raise TemplateError(
                 f"template {self.name!r} must be a floating-point unit vector of at most {_MOST_CHANNELS} values, with "
                 "a short description and a span of two rising cosines; create it again"
@@ -307,6 +310,20 @@ def template_of(name: str, vector: Float32Array, extractor: FeatureExtractor, *,
     return Template(name, unit, extractor.fingerprint, origin)
 
 
+def _segments(grid: DescriptorGrid, points: Sequence[Point], others: Sequence[Point]) -> list[Mask]:
+    """For each point, a mask (h, w) of the similar connected cells for which it is the best match."""
+    centred = grid.descriptors[0] - grid.descriptors[0].mean((0, 1))
+    centred /= np.linalg.norm(centred, axis=-1, keepdims=True).clip(1e-12)
+    cosines = {point: centred @ centred[grid.cell_at(point)] for point in (*points, *others)}
+    highest_other = np.max([np.full(centred.shape[:2], -1.0), *(cosines[point] for point in others)], 0)
+    found = []
+    for point in points:
+        numbers = imaging.components((cosines[point] >= _SAME) & (cosines[point] > highest_other))
+        number = numbers[grid.cell_at(point)]
+        found.append((numbers == number) & (number > 0))
+    return found
+
+
 def make_object_template(
     name: str,
     image: UInt8Array,
@@ -341,22 +358,8 @@ def make_object_template(
         check_point(point, image)
     grid = extractor(image[None])
     cells = grid.descriptors[0]
-    centred = cells - cells.mean((0, 1))
-    centred /= np.linalg.norm(centred, axis=-1, keepdims=True).clip(1e-12)
-
-    def segments(points: Sequence[Point], others: Sequence[Point]) -> list[Mask]:
-        """For each point, a mask (h, w) of the similar connected cells for which it is the best match."""
-        cosines = {point: centred @ centred[grid.cell_at(point)] for point in (*points, *others)}
-        highest_other = np.max([np.full(cells.shape[:2], -1.0), *(cosines[point] for point in others)], 0)
-        found = []
-        for point in points:
-            numbers = imaging.components((cosines[point] >= _SAME) & (cosines[point] > highest_other))
-            number = numbers[grid.cell_at(point)]
-            found.append((numbers == number) & (number > 0))
-        return found
-
-    wanted = np.any(segments(points, not_points), axis=0)
-    unwanted = segments(not_points, points)
+    wanted = np.any(_segments(grid, points, not_points), axis=0)
+    unwanted = _segments(grid, not_points, points)
     rest = ~np.any([wanted, *unwanted], axis=0)
     if not (wanted.any() and rest.any() and all(each.any() for each in unwanted)):
         raise OptionError(

@@ -130,7 +130,8 @@ class Action:
         """Follow a track from its nearest end to this frame."""
         scene, track = self.video.scene, self._selected(self.track)
         end = min((time for span in track.spans for time in span), key=lambda time: abs(time - self.time))
-        seen = (patch for keyframe in self._around(end) if (patch := self._in(keyframe)))
+        inwards = islice(scene.keyframes(end, backwards=self.time > end), 4)
+        seen = (patch for keyframe in inwards if (patch := self._in(keyframe)))
         start, follower = max(seen, key=lambda patch: not patch[1].is_assumed, default=None), self._follower()
         if start is None or any(first <= self.time <= last for first, last in track.spans):
             raise OptionError("go to a frame outside the track, up to which it should be extended")
@@ -159,7 +160,7 @@ class Action:
         self._draw(AREA, chain([start], *ways))
 
     def resize(self) -> None:
-        """Fit a track into a box, from this frame on: an area to its end, and somebody while their place is unchanged."""
+        """Fit a track into a box, from this frame on: an area to its end, a person while the place is unchanged."""
         track, around = self._selected(self.track), self._around()
         own = next((patch[1] for keyframe in around if (patch := self._in(keyframe))), None)
         if own is None:

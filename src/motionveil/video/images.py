@@ -40,9 +40,15 @@ class ImageSource(Source):
             self.notices.append(f"{name} has transparent parts: they are composited over black")
         self._size = (photo.pixels.shape[1], photo.pixels.shape[0])
         self.info = VideoInfo(
-            *options.fit(*self._size), rate, len(self._images), options.limit(len(paths) / rate), "image", "rgb24",
-            is_image=not is_sequence, start=options.first,
-        )  # fmt: skip
+            *options.fit(*self._size),
+            rate,
+            len(self._images),
+            options.limit(len(paths) / rate),
+            "image",
+            "rgb24",
+            is_image=not is_sequence,
+            start=options.first,
+        )
         if not self._images:
             raise self._no_frames()
 

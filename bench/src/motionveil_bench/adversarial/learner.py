@@ -102,9 +102,17 @@ class Learner:
             "data": self._data(instance),
         }
         return learn(
-            parts, data, settings, self.folder(instance), name=instance.name, seed=instance.seed, about=about,
-            size=sampling.look(network).size, fit=sampling.fit, on_progress=tell,
-        )  # fmt: skip
+            parts,
+            data,
+            settings,
+            self.folder(instance),
+            name=instance.name,
+            seed=instance.seed,
+            about=about,
+            size=sampling.look(network).size,
+            fit=sampling.fit,
+            on_progress=tell,
+        )
 
     def seconds(self, instance: Instance) -> float:
         """Estimate the duration of `learn` by timing two clips (downscaled on a CPU)."""

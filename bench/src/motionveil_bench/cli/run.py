@@ -139,8 +139,13 @@ def step_bar() -> Iterator[Callable[[Step], None]]:
 
 @click.command(name="learn")
 @experiment_options
-@click.option("-o", "--output", type=_PATH, required=True,
-              help="Folder for NAME-SEED.safetensors, for use with: motionveil bench apply.")  # fmt: skip
+@click.option(
+    "-o",
+    "--output",
+    type=_PATH,
+    required=True,
+    help="Folder for NAME-SEED.safetensors, for use with: motionveil bench apply.",
+)
 @click.option("--only", multiple=True, metavar="NAME", help="Only this learned obfuscator. Repeatable.")
 @_REHEARSE
 @click.option("--dry-run", is_flag=True, help="Report what is left to do, with an estimate of the time.")
@@ -195,8 +200,13 @@ def learn_command(experiment: Path, output: Path, only: tuple[str, ...], overwri
 
 @click.command(name="search")
 @dataset_options
-@click.option("-o", "--output", type=_PATH, required=True,
-              help="TOML file for the best trial: [selective.searched], to paste into an experiment.")  # fmt: skip
+@click.option(
+    "-o",
+    "--output",
+    type=_PATH,
+    required=True,
+    help="TOML file for the best trial: [selective.searched], to paste into an experiment.",
+)
 @click.option("--trials", type=Whole(1, 100_000), help="Total number of trials. Default: as in the experiment.")
 @click.option("--results", type=_PATH, help="File to append trials to. Default: results/NAME_search.jsonl.")
 @click.option("--overwrite", is_flag=True, help="Overwrite existing output.")
@@ -243,10 +253,19 @@ def networks_command() -> None:
 @click.option(
     "--published/--no-published", default=True, show_default=True, help="Show published figures next to ours."
 )
-@click.option("--video", type=_PATH, metavar="FILE",
-              help="Show this video under each obfuscation. The page then shows the original.")  # fmt: skip
-@click.option("--learned", type=_PATH, metavar="FOLDER", help="Plot the training of those learned obfuscators in this "
-              "folder that the results name, and with --video show their output.")  # fmt: skip
+@click.option(
+    "--video",
+    type=_PATH,
+    metavar="FILE",
+    help="Show this video under each obfuscation. The page then shows the original.",
+)
+@click.option(
+    "--learned",
+    type=_PATH,
+    metavar="FOLDER",
+    help="Plot the training of those learned obfuscators in this "
+    "folder that the results name, and with --video show their output.",
+)
 def report_command(
     results: tuple[Path, ...], output: Path, published: bool, video: Path | None, learned: Path | None
 ) -> int:

@@ -52,8 +52,16 @@ class ClipFeatures:
 
     def __getitem__(self, item: int) -> tuple[Tensor, Tensor]:
         record, clips = self.clips.records[item], self.clips
-        seen = repr((self.trunk.digest, clips.network.num_frames, clips.network.frame_stride, clips.network.size,
-                     clips.sampling, clips.sampling.views or clips.network.views))  # fmt: skip
+        seen = repr(
+            (
+                self.trunk.digest,
+                clips.network.num_frames,
+                clips.network.frame_stride,
+                clips.network.size,
+                clips.sampling,
+                clips.sampling.views or clips.network.views,
+            )
+        )
         features: Any = clips.store.features(record, clips.obfuscator, seen, lambda: self.trunk(clips[item][0]))
         if self.learning:
             features = features[np.random.default_rng([self.seed, self.epoch, item]).integers(len(features))]

@@ -18,7 +18,7 @@ from ..first_frames import first_frames
 
 
 def dataset_statistics(videos: Iterable[Path]) -> str:
-    """Return mean and deviation per channel (Eq. 3 of Ilic et al.) as `statistics_of` reads them, from eight frames each.
+    """Mean and deviation per channel (Eq. 3 of Ilic et al.) for `statistics_of`, from eight frames each.
 
     Raises InputError if a video cannot be read, or if there are none.
     """
@@ -55,7 +55,7 @@ class Overlap:
 
 
 def overlaps(folder: Path, other: Path | None = None) -> list[Overlap]:
-    """Compare maps written by `motionveil bench saliency`: each pair of attributes in a folder, or each attribute with itself
+    """Compare maps of `motionveil bench saliency`: each pair of attributes in a folder, or each with itself
     in two folders.
 
     Raises InputError if there is nothing to compare.
@@ -67,7 +67,7 @@ def overlaps(folder: Path, other: Path | None = None) -> list[Overlap]:
     found = [_compared(one, maps[one], two, others[two]) for one, two in pairs if maps[one].keys() & others[two].keys()]
     if not found:
         raise InputError(
-            f"no maps to compare in {folder}{f' and {other}' if other else ''}; make them with: motionveil bench saliency"
+            f"no maps to compare in {folder}{f' and {other}' if other else ''}; see: motionveil bench saliency"
         )
     return found
 

@@ -229,9 +229,14 @@ def load_learned(path: str | Path, *, method: str | None = None, device: str = "
         found = description.method
         raise WeightsError(f"{path} holds the method {found}, not {method}")
     return LearnedObfuscator(
-        degradation, method=description.method, size=description.size, fit=description.fit, about=description.about,
-        device=device, sha256=sha256_of(path),
-    )  # fmt: skip
+        degradation,
+        method=description.method,
+        size=description.size,
+        fit=description.fit,
+        about=description.about,
+        device=device,
+        sha256=sha256_of(path),
+    )
 
 
 def _fill(degradation: Degradation, tensors: dict[str, torch.Tensor]) -> None:

@@ -209,8 +209,10 @@ def published_weights(networks: Iterable[str]) -> dict[str, Path]:
         else:
             _log.warning(
                 "%s starts from random weights; download %s, unpack it if it is an archive, and name the file in "
-                "[weights] of the experiment", network, source,
-            )  # fmt: skip
+                "[weights] of the experiment",
+                network,
+                source,
+            )
     if len(missing) > 1:
         raise WeightsError(
             f"{len(missing)} weights are missing or damaged; download them with: motionveil weights fetch "

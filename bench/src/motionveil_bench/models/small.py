@@ -151,8 +151,13 @@ def small_bag_net(num_classes: int) -> nn.Module:
     layers: list[nn.Module] = []
     # (input, output, kernel, stride): the receptive field grows 3, 7, 11, 19, 27. Padding would reveal positions.
     for channels, width, kernel, stride in (
-        (3, 16, 3, 2), (16, 24, 3, 1), (24, 48, 3, 2), (48, 48, 3, 1), (48, 96, 3, 1), (96, 128, 1, 1),
-    ):  # fmt: skip
+        (3, 16, 3, 2),
+        (16, 24, 3, 1),
+        (24, 48, 3, 2),
+        (48, 48, 3, 1),
+        (48, 96, 3, 1),
+        (96, 128, 1, 1),
+    ):
         layers += [nn.Conv2d(channels, width, kernel, stride, bias=False), _norm2d(width), nn.ReLU(inplace=True)]
     features, head = nn.Sequential(*layers), nn.Conv2d(128, num_classes, 1)
     return ChannelsLast(OrderedDict(features=features, dropout=nn.Dropout2d(0.3), head=head, mean=Mean()))

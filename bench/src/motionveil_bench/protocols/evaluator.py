@@ -112,12 +112,21 @@ class Evaluator:
         configuration, commit = self.configuration(run, test_obfuscator, protocol), current_commit()
         return [
             Row(
-                dataset=run.dataset, task=run.task, network=row_name(run.network), level=network.level,
-                obfuscator=test_obfuscator, protocol=protocol, seed=run.seed, fold=run.fold, num_clips=len(split.test),
-                configuration=configuration, commit=commit, **vars(measure),
+                dataset=run.dataset,
+                task=run.task,
+                network=row_name(run.network),
+                level=network.level,
+                obfuscator=test_obfuscator,
+                protocol=protocol,
+                seed=run.seed,
+                fold=run.fold,
+                num_clips=len(split.test),
+                configuration=configuration,
+                commit=commit,
+                **vars(measure),
             )
             for measure in evaluate(logits, targets, task, known)
-        ]  # fmt: skip
+        ]
 
     def train(self, run: TrainingRun, report: Callable[[str], None]) -> tuple[nn.Module, Fitted]:
         """Train a network if needed. Returns it with its best weights, and its training history."""
@@ -137,9 +146,16 @@ class Evaluator:
         validation = self._test_views(run, TestClips(split.validation, copies, *common))
         fabric = make_fabric(training.precision)
         return module, fit(
-            module, clips, validation, training, self.folder(run), seed=run.seed, multilabel=task.multilabel,
-            fabric=fabric, on_progress=on_progress,
-        )  # fmt: skip
+            module,
+            clips,
+            validation,
+            training,
+            self.folder(run),
+            seed=run.seed,
+            multilabel=task.multilabel,
+            fabric=fabric,
+            on_progress=on_progress,
+        )
 
     def _input_of(self, name: str) -> tuple[Network, Sampling]:
         """The input of a network, and its sampling."""

@@ -191,9 +191,13 @@ class Experiment:
     def footage(self, dataset: AnnotatedDataset, work: Path, memory: float) -> Footage:
         """A dataset as this experiment samples and obfuscates it. work: folder for copies. memory: see `FrameStore`."""
         preparation = Preparation(
-            dataset.root, work, dataset=dataset.name, substitutes=self.substitutes,
-            own={**self.selective, **self.external}, library=self.library,
-        )  # fmt: skip
+            dataset.root,
+            work,
+            dataset=dataset.name,
+            substitutes=self.substitutes,
+            own={**self.selective, **self.external},
+            library=self.library,
+        )
         return Footage(dataset, preparation, FrameStore(preparation, memory=memory))
 
     def work(self, num_folds: Mapping[str, int]) -> tuple[Work, ...]:

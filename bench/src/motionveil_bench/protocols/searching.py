@@ -234,10 +234,15 @@ class Search:
         # Use a fresh sampler per trial, so that there is no sampler state to store.
         seed = int(np.random.SeedSequence([self.settings.seed, decided]).generate_state(1)[0])
         study.sampler = self._optuna.samplers.TPESampler(seed=seed, n_startup_trials=4)
-        trial = study.ask({
-            **{f"hide_{name}": distributions.CategoricalDistribution([True, False]) for name in HIDEABLE},
-            **{name: distributions.FloatDistribution(*limits[:2], step=limits[2]) for name, limits in RANGES.items()},
-        })  # fmt: skip
+        trial = study.ask(
+            {
+                **{f"hide_{name}": distributions.CategoricalDistribution([True, False]) for name in HIDEABLE},
+                **{
+                    name: distributions.FloatDistribution(*limits[:2], step=limits[2])
+                    for name, limits in RANGES.items()
+                },
+            }
+        )
         # The first trial is the unchanged preset, whose grain depends on the frame size.
         start = self.settings.start
         table = table_of(trial.params, start) if decided else {"preset": start}
@@ -266,10 +271,14 @@ class Search:
     def _write(self, trials: Sequence[Trial], key: str) -> None:
         """Write all trials as JSON Lines."""
         common = {
-            "search": key, "experiment": self.experiment.name, "dataset": self.experiment.dataset,
-            "attribute": self.attribute, "seed": self.settings.seed, "weight": self.settings.weight,
+            "search": key,
+            "experiment": self.experiment.name,
+            "dataset": self.experiment.dataset,
+            "attribute": self.attribute,
+            "seed": self.settings.seed,
+            "weight": self.settings.weight,
             "commit": current_commit(),
-        }  # fmt: skip
+        }
         lines = []
         for trial in trials:
             more = {"attacker": trial.attacker, "dominates_start": dominates(trial, trials[0])}

@@ -165,9 +165,11 @@ def comparison_table(study: Study, protocol: str, published: Published) -> Table
         f = ranked({name: ratio(each, interval=False) for name, each in found.f.items()}, found.f, compared)
         for name, line in lines.items():
             line |= {
-                (title, "action ↑"): action[name], (title, "privacy ↓"): privacy[name],
-                (title, "f₀.₅ ↑"): f[name], (title, "Δ"): found.margin(name),
-            }  # fmt: skip
+                (title, "action ↑"): action[name],
+                (title, "privacy ↓"): privacy[name],
+                (title, "f₀.₅ ↑"): f[name],
+                (title, "Δ"): found.margin(name),
+            }
             if printed.keys() & lines.keys():
                 item = printed.get(name)
                 figures = f"{item.action:.2f} / {item.privacy:.2f} / {item.f:.2f}" if item else EMPTY
@@ -273,13 +275,27 @@ def pooled_csv(study: Study) -> str:
             estimate = study.estimates(*key)[recogniser]
             low, high = estimate.interval or (None, None)
             lowest, highest = estimate.extremes or (estimate.value, estimate.value)
-            lines.append({
-                "dataset": dataset, "task": task, "metric": rows[0].metric, "obfuscator": obfuscator,
-                "protocol": protocol, **recogniser._asdict(), "value": estimate.value, "low": low, "high": high,
-                "prior": estimate.prior, "clips": f"{estimate.num_clips:g}", "seeds": len({r.seed for r in rows}),
-                "folds": len({r.fold for r in rows}), "lowest": lowest, "highest": highest,
-                "configurations": " ".join(_all(rows, "configuration_hash")), "commits": " ".join(_all(rows, "commit")),
-            })  # fmt: skip
+            lines.append(
+                {
+                    "dataset": dataset,
+                    "task": task,
+                    "metric": rows[0].metric,
+                    "obfuscator": obfuscator,
+                    "protocol": protocol,
+                    **recogniser._asdict(),
+                    "value": estimate.value,
+                    "low": low,
+                    "high": high,
+                    "prior": estimate.prior,
+                    "clips": f"{estimate.num_clips:g}",
+                    "seeds": len({r.seed for r in rows}),
+                    "folds": len({r.fold for r in rows}),
+                    "lowest": lowest,
+                    "highest": highest,
+                    "configurations": " ".join(_all(rows, "configuration_hash")),
+                    "commits": " ".join(_all(rows, "commit")),
+                }
+            )
     return str(pd.DataFrame(lines).to_csv(index=False, float_format="%.6f", lineterminator="\n"))
 
 

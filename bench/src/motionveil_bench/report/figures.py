@@ -69,10 +69,15 @@ def draw(chart: Chart) -> dict[str, bytes]:
         # Sort the shared legend by dot number.
         labels = sorted(shown, key=lambda label: label.partition("  ")[0].rjust(3) if label[0].isdigit() else "~")
         figure.legend(
-            [shown[label] for label in labels], labels, loc="upper center", bbox_to_anchor=(0.5, 0),
+            [shown[label] for label in labels],
+            labels,
+            loc="upper center",
+            bbox_to_anchor=(0.5, 0),
             ncols=max(1, min(4, int(17 * width / (max(map(len, labels), default=0) + 9)))),
-            handlelength=2.4, columnspacing=1.4, markerscale=0.75,
-        )  # fmt: skip
+            handlelength=2.4,
+            columnspacing=1.4,
+            markerscale=0.75,
+        )
         figure.draw_without_rendering()  # layout is slower than drawing, so do it once for all formats
         figure.set_layout_engine("none")
         for kind in FORMATS:
@@ -87,9 +92,11 @@ def charts(study: Study, published: Published, trainings: Sequence[Learned] = ()
     found = []
     for protocol in study.compared:
         found += [
-            bars_chart(study, protocol, "figure_5"), bars_chart(study, protocol, "figure_8"),
-            weights_chart(study, protocol, published), tradeoff_chart(study, protocol, published),
-        ]  # fmt: skip
+            bars_chart(study, protocol, "figure_5"),
+            bars_chart(study, protocol, "figure_8"),
+            weights_chart(study, protocol, published),
+            tradeoff_chart(study, protocol, published),
+        ]
     if is_mixed(study):
         found.append(weights_chart(study, MIXED, published))
     found += [two_fold_chart(study, published), *confusion_charts(study), *learning_charts(trainings)]
@@ -215,9 +222,11 @@ def _plot_dots(
 
 
 def _dots_chart(
-    kind: str, protocol: str, names: Iterable[str],
+    kind: str,
+    protocol: str,
+    names: Iterable[str],
     panels: Sequence[tuple[str, Dots, Sequence[Any], float | None, Mapping[str, float]]],
-) -> Chart:  # fmt: skip
+) -> Chart:
     """Dots have the same number and style in all panels; those of published results are hollow.
 
     panels: title, dots, published results, prior, and vertical lines.
@@ -404,9 +413,16 @@ def _plot_training(what: str, trainings: Sequence[Learned], axes: Axes) -> None:
         ended = [each.round for each in first.rounds if any((p.name, p.stopped) == (phase, why) for p in each.phases)]
         if ended:
             axes.plot(
-                ended, [106] * len(ended), linestyle="", marker=marker, markersize=3, markeredgewidth=0.7, color=colour,
-                markerfacecolor=fill, label=label,
-            )  # fmt: skip
+                ended,
+                [106] * len(ended),
+                linestyle="",
+                marker=marker,
+                markersize=3,
+                markeredgewidth=0.7,
+                color=colour,
+                markerfacecolor=fill,
+                label=label,
+            )
     if phase:
         axes.set(ylim=(0, 112), yticks=(0, 25, 50, 75, 100))
     place = axes.get_subplotspec()

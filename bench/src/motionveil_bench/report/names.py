@@ -119,7 +119,5 @@ def styles(names: Iterable[str]) -> dict[str, dict[str, Any]]:
         colour, marker = families[0] if families else _ROLE_STYLES[kind]
         count = sum(style["color"] == colour for style in found.values())
         width = 1.8 if kind == "ours" else 1.0
-        found[name] = {
-            "color": colour, "marker": marker, "linestyle": DASHES[count % len(DASHES)], "linewidth": width
-        }  # fmt: skip
+        found[name] = {"color": colour, "marker": marker, "linestyle": DASHES[count % len(DASHES)], "linewidth": width}
     return found

@@ -63,9 +63,13 @@ class Table:
 
 
 def _shown(
-    cells: pd.DataFrame, escape: Callable[[str], str], best: str, second: str, heading: str,
+    cells: pd.DataFrame,
+    escape: Callable[[str], str],
+    best: str,
+    second: str,
+    heading: str,
     small: Callable[[list[str]], str],
-) -> pd.DataFrame:  # fmt: skip
+) -> pd.DataFrame:
     """The cells in a format. best, second, heading: patterns. small: joins the value and its details."""
 
     def shown(text: str) -> str:

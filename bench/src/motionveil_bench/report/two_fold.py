@@ -229,13 +229,23 @@ def two_fold_csv(study: Study) -> str:
         for name in found.names:
             for figure, group, recogniser, estimate in _figures(found, name):
                 low, high = estimate.interval or (None, None)
-                lines.append({
-                    "dataset": found.attribute.dataset, "task": found.attribute.task, "metric": found.metric,
-                    "obfuscator": name, "figure": figure, "value": estimate.value, "low": low, "high": high,
-                    "prior": estimate.prior, "network": recogniser.network if recogniser else "",
-                    "networks": " ".join(each.network for each in group.estimates), "trainings": len(group.places),
-                    "clips": f"{estimate.num_clips or group.mean.num_clips:g}",
-                })  # fmt: skip
+                lines.append(
+                    {
+                        "dataset": found.attribute.dataset,
+                        "task": found.attribute.task,
+                        "metric": found.metric,
+                        "obfuscator": name,
+                        "figure": figure,
+                        "value": estimate.value,
+                        "low": low,
+                        "high": high,
+                        "prior": estimate.prior,
+                        "network": recogniser.network if recogniser else "",
+                        "networks": " ".join(each.network for each in group.estimates),
+                        "trainings": len(group.places),
+                        "clips": f"{estimate.num_clips or group.mean.num_clips:g}",
+                    }
+                )
     return str(pd.DataFrame(lines).to_csv(index=False, float_format="%.6f", lineterminator="\n"))
 
 

@@ -192,8 +192,11 @@ def _saturates() -> bool:
     product = operations.convolution(
         operations.fake_quantize(image, *map(np.float32, (0, 255, 0, 255)), 256),
         operations.multiply(operations.convert(weights, np.float32), np.ones((channels, 1, 1, 1), np.float32)),
-        [1, 1], [0, 0], [0, 0], [1, 1],
-    )  # fmt: skip
+        [1, 1],
+        [0, 0],
+        [0, 0],
+        [1, 1],
+    )
     model = openvino.Model([product], [image])
     compiled = openvino.Core().compile_model(model, "CPU", {"INFERENCE_PRECISION_HINT": "f32"})
     brightest = np.full((1, channels, 8, 8), 255, np.float32)

@@ -1,6 +1,6 @@
 """How well number plates and text are hidden, and what else is touched.
 
-    python -m scripts.signs --data DIR -o DIR [--sheets]
+    python -m scripts.plates --data DIR -o DIR [--sheets]
 
 Plates are judged on the photos of DIR/judge/plates, each as an image by itself; words on frames of DIR/clips, whose
 boxes (tests/golden/words.json) were drawn by hand, in runs on what surrounds them. A plate or word is covered where at
@@ -22,7 +22,9 @@ import numpy as np
 
 import motionveil
 from motionveil._core.types import UInt8Array
-from motionveil.pipeline.methods import build_obfuscator
+from motionveil.fillers.baselines import SolidColour
+from motionveil.pipeline.methods import Wanted, build_obfuscator
+from motionveil.rendering.compositor import Compositor
 
 from .fidelity import frames_at
 
@@ -73,7 +75,12 @@ def _inside(box: Box, margin: float = 0.0) -> tuple[slice, slice]:
     return rows, slice(max(0, round(x - margin)), max(1, round(x + width + margin)))
 
 
-def cover_of(frames: Sequence[UInt8Array], index: int, method: motionveil.Selective) -> UInt8Array:
+def method_for(hide: str) -> Compositor:
+    wanted = Wanted.of(motionveil.Where(hide))
+    return build_obfuscator(wanted, SolidColour(), motionveil.Settings(), networks=motionveil.Networks())
+
+
+def cover_of(frames: Sequence[UInt8Array], index: int, method: Compositor) -> UInt8Array:
     """1 where one of these frames is covered, (H, W)."""
     clip = motionveil.Clip(np.stack(frames), 0, tuple(Fraction(number, 25) for number in range(len(frames))))
     (opacity,) = method.region.stream([clip])
@@ -82,7 +89,7 @@ def cover_of(frames: Sequence[UInt8Array], index: int, method: motionveil.Select
 
 def plates(data: Path, sheets: Path | None) -> Tally:
     """Judge photos of cars."""
-    folder, tally, method = data / "judge" / "plates", Tally(), build_obfuscator(hide="plate")
+    folder, tally, method = data / "judge" / "plates", Tally(), method_for("plate")
     for entry in json.loads((folder / "boxes.json").read_text(encoding="utf-8")):
         photo = motionveil.read_picture(folder / entry["file"])
         tally.add(states := cover_of([photo], 0, method), entry["plates"])
@@ -93,7 +100,7 @@ def plates(data: Path, sheets: Path | None) -> Tally:
 
 def words(data: Path, sheets: Path | None) -> Tally:
     """Judge frames of clips."""
-    tally, method = Tally(), build_obfuscator(hide="text")
+    tally, method = Tally(), method_for("text")
     for each in json.loads((ROOT / "tests" / "golden" / "words.json").read_text(encoding="utf-8"))["frames"]:
         first = max(0, each["frame"] - _CONTEXT)
         frames = frames_at(data / "clips" / each["clip"], range(first, each["frame"] + _CONTEXT))
