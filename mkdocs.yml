@@ -97,39 +97,29 @@ validation:
 
 nav:
   - Home: index.md
-  - Quick start: quick_start.md
+  - Tutorial: tutorial.md
   - Guides:
       - guides/index.md
-      - Researchers: guides/research.md
-      - Hospitals and clinics: guides/clinic.md
-      - Dash cams: guides/dash_cam.md
-      - Sign language: guides/sign_language.md
-  - Usage:
-      - Studio: studio.md
+      - guides/hiding.md
+      - guides/studio.md
+      - guides/audit.md
+      - guides/tracks.md
+      - guides/batches.md
+  - Reference:
       - Command line: command_line.md
-      - Many files: cluster.md
       - Python: python.md
-      - Regions and fillers: fillers.md
-      - Objects: objects.md
+      - API: reference.md
       - File formats: formats.md
-      - GPU: gpu.md
       - Weights: weights.md
-  - Science:
-      - Method: method.md
-      - Published method: paper.md
-      - Motion: motion.md
-      - Learned obfuscators: learned.md
       - Model card: model_card.md
-  - Measurements:
-      - Limits: limits.md
-      - Audit: audit.md
+  - Method: method.md
+  - Limits: limits.md
+  - Research:
+      - Selective obfuscation: paper.md
+      - Learned obfuscators: learned.md
       - Benchmark: benchmark.md
       - Benchmark results: results.md
       - Claims of the papers: claims.md
-      - People: people.md
-      - Number plates and text: text.md
-      - Performance: performance.md
-  - API reference: reference.md
   - Project:
       - Contributing: contributing.md
       - Changelog: changelog.md

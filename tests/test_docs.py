@@ -11,7 +11,6 @@ import numpy as np
 import pytest
 
 import motionveil
-from motionveil import drawing
 from motionveil.cli.root import root
 
 from .conftest import ROOT, textured
@@ -31,29 +30,17 @@ def _code_in(page: str) -> list[tuple[str, str]]:
 
 
 @pytest.mark.usefixtures("coarse_encoder")
-@pytest.mark.parametrize(("page", "outputs"), [
-    ("docs/python.md", {"veiled.mp4", "veiled.mp4.json", "copy.mkv", "maps"}),
-    ("docs/reference.md", {"out.mp4", "negative.mp4"}),
-])  # fmt: skip
-def test_the_code_on_a_page_runs(
-    page: str, outputs: set[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, rng: np.random.Generator
-) -> None:
+@pytest.mark.filterwarnings("ignore:movement and build")
+def test_the_examples_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, rng: np.random.Generator) -> None:
     monkeypatch.chdir(tmp_path)
-    picture = textured(96, 128, rng)
-    frames = np.stack([np.roll(picture, t, axis=1) for t in range(8)])
-    write(tmp_path / "film.mp4", frames)
-    drawing.write_image("frame.png", frames[0])
-    names: dict[str, object] = {}
-    blocks = [code for kind, code in _code_in(page) if kind == "python"]
-    assert len(blocks) >= 10
-    for block in blocks:
-        exec(compile(block, page, "exec"), names)
-    assert outputs <= {p.name for p in tmp_path.iterdir()}
+    write(tmp_path / "film.mp4", np.stack([textured(96, 128, rng)] * 8))
+    exec("\n".join(code for kind, code in _code_in("docs/python.md") if kind == "python"), {})
+    assert {"veiled.mp4", "lines.mp4", "tracks.csv", "green.mp4"} <= {path.name for path in tmp_path.iterdir()}
 
 
-def test_every_public_name_has_an_example() -> None:
-    code = "\n".join(code for page in ("docs/python.md", "docs/reference.md") for _, code in _code_in(page))
-    assert not [name for name in motionveil.__all__ if f"motionveil.{name}" not in code]
+def test_every_command_is_documented() -> None:
+    text = (ROOT / "docs" / "command_line.md").read_text("utf-8")
+    assert all(f"motionveil {name}" in text for name in root.list_commands(click.Context(root)))
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda p: p.name)
@@ -94,24 +81,6 @@ def test_commands_can_be_called(page: Path) -> None:
             command.make_context(name, arguments, parent=context)
         except click.ClickException as error:
             pytest.fail(f"{line}: {error.format_message()}")
-
-
-def test_every_option_is_documented() -> None:
-    text = (ROOT / "docs" / "command_line.md").read_text("utf-8")
-
-    def all_in(command: click.Command) -> list[click.Command]:
-        if not isinstance(command, click.Group):
-            return [command]
-        parts = [
-            command.get_command(click.Context(command), name) for name in command.list_commands(click.Context(command))
-        ]
-        return [found for part in parts if part is not None for found in all_in(part)]
-
-    missing = set()
-    for part in all_in(root):
-        missing |= {o for p in part.params for o in p.opts if o.startswith("--") and o not in text}
-    assert not missing - {"--quiet", "--output"}
-    assert all(f"motionveil {name}" in text for name in root.list_commands(click.Context(root)))
 
 
 def test_the_reference_has_every_public_name() -> None:

@@ -30,7 +30,7 @@ jobs:
         run: |
           python -m venv /tmp/env
           /tmp/env/bin/pip install dist/motionveil-*.whl
-          /tmp/env/bin/motionveil obfuscate docs/images/demo.jpg -o /tmp/out.png
+          /tmp/env/bin/motionveil obfuscate docs/images/fillers.jpg -o /tmp/out.png
       - uses: actions/upload-artifact@v4
         with:
           name: dist

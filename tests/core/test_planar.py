@@ -117,5 +117,5 @@ def test_nothing_to_blend_is_not_copied(frame: Any) -> None:
 
 def test_they_stand_for_arrays(frame: Any) -> None:
     frames = imaging.stack([frame, frame])
-    assert (frames.shape, frames.ndim, len(frames[:1])) == ((2, 96, 130, 3), 4, 1)
+    assert (frames.shape, len(frames[:1])) == ((2, 96, 130, 3), 1)
     np.testing.assert_array_equal(np.asarray(frames)[1], np.asarray(frame))

@@ -9,7 +9,6 @@ import av
 import numpy as np
 import numpy.typing as npt
 import pytest
-from motionveil.selective.method import WarpedNoise
 
 import motionveil
 from motionveil._core.errors import InputError, OptionError
@@ -18,6 +17,7 @@ from motionveil.fillers import Filler, MotionNoise, SolidColour
 from motionveil.flow import DISFlow
 from motionveil.rendering.areas import Rectangle
 from motionveil.rendering.compositor import Compositor
+from motionveil.selective.method import WarpedNoise
 from motionveil.video import Encoding, VideoWriter, cover, open_source, probe
 from motionveil.video.colour import HLG, PQ, hlg_to_scene, nits_to_pq, pq_to_nits, scene_to_hlg, to_deep
 

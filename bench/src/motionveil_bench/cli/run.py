@@ -33,7 +33,7 @@ dataset_options = option_set(
                  help="Folder with its split files. Default: as in the original archives, below --root."),
     click.option("--dataset", metavar="NAME", help="Use this dataset instead of the one in the experiment."),
     click.option("--templates", type=_PATH, metavar="FILE",
-                 help="Use the templates in this file, written by: motionveil template export."),
+                 help="Use the templates in this file; motionveil doctor says where yours are."),
     click.option("--pretrained", is_flag=True,
                  help="Start networks from their published weights, see: motionveil weights list."),
     click.option("--work", type=_PATH, default="bench_work", show_default=True,

@@ -226,8 +226,8 @@ _WHOLE = Where(hide=(), whole_frame=True)
 # The selections of Ilic et al.: for KTH and SBU, and for IPN.
 _KTH, _IPN = Where(hide=("kth",)), Where(hide=("ipn",))
 _SECURE = PRESETS["secure"]
-# More sensitive than `secure`, with a wide margin, so that nothing of a person remains.
-_WIDE = replace(_SECURE.coverage, thresholds=(0.15, 0.3), margin=0.04)
+# A wide margin, so that nothing of a person remains.
+_WIDE = replace(_SECURE.coverage, margin=0.04)
 
 # Obfuscations by name. `original` stands for none, `template_<name>` hides one template with the preset `paper`, and
 # `gait_<name>` shows the silhouettes in copies made with another one.
