@@ -85,7 +85,7 @@ def test_commands_can_be_called(page: Path) -> None:
 
 def test_the_reference_has_every_public_name() -> None:
     text = (ROOT / "docs" / "reference.md").read_text("utf-8")
-    assert sorted(re.findall(r"^::: motionveil\.(\w+)$", text, re.MULTILINE)) == sorted(motionveil.__all__)
+    assert sorted(re.findall(r"^::: motionveil\.(\w+)$", text, re.MULTILINE)) == dir(motionveil)
 
 
 def test_pre_commit_uses_the_tested_ruff() -> None:

@@ -13,7 +13,7 @@ import motionveil_bench
 LAYERS = [
     {"arrays", "files"},
     {"records", "settings"},
-    {"pages"},
+    {"pages", "first_frames", "flow_colours"},
     {"datasets", "evaluation", "learned", "models"},
     {"copies"},
     {"clips"},

@@ -90,7 +90,7 @@ def test_options_reach_the_manifest(run: Run, video: Path, tmp_path: Path) -> No
     assert record["where"]["hide"] == ["hair", "eyes"]
     assert (record["settings"]["margin"], record["settings"]["filler_options"]) == (0.02, {"grain": 9})
     frames, times = read(tmp_path / "o.mkv")
-    assert (frames.shape, times[0]) == ((4, 48, 72, 3), 0)
+    assert (frames.shape, float(times[0])) == ((4, 48, 72, 3), 0)
 
 
 def test_the_published_method_repeats_with_a_seed(run: Run, video: Path, tmp_path: Path) -> None:

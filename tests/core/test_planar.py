@@ -85,15 +85,14 @@ def soft_disc() -> Float32Array:
 
 def test_blend_touches_nothing_else_and_hides_all(frame: Any, rng: np.random.Generator) -> None:
     filling, opacity = rng.integers(0, 256, (96, 130, 3), np.uint8), soft_disc()
-    blended = imaging.blend(frame, filling, opacity)
+    blended: Any = imaging.blend(frame, filling, opacity)
     assert isinstance(blended, Planar)
     np.testing.assert_array_equal(blended.planes[0][opacity == 0], frame.planes[0][opacity == 0])
     other = as_planar(255 - np.asarray(frame), BT709)
     hidden = opacity == 1
     of_chroma = hidden[::2, ::2] | hidden[1::2, ::2] | hidden[::2, 1::2] | hidden[1::2, 1::2]
-    for inside, one, two in zip(
-        (hidden, of_chroma, of_chroma), blended.planes, imaging.blend(other, filling, opacity).planes, strict=True
-    ):
+    again: Any = imaging.blend(other, filling, opacity)
+    for inside, one, two in zip((hidden, of_chroma, of_chroma), blended.planes, again.planes, strict=True):
         np.testing.assert_array_equal(one[inside], two[inside])
     far = opacity.reshape(48, 2, 65, 2).max((1, 3)) == 0
     far[:, 1:] &= far[:, :-1].copy()

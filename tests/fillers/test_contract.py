@@ -34,8 +34,8 @@ def result_of(method: Compositor, frames: UInt8Array, lengths: list[int] | None 
 def test_clip_lengths_and_other_videos_do_not_matter(name: str, frames: UInt8Array) -> None:
     method = method_of(name, frames)
     with ThreadPoolExecutor(2) as pool:
-        results = [*pool.map(lambda lengths: result_of(method, frames, lengths), ([1] * 10, [4, 1, 5]))]
-    assert np.array_equal(*results)
+        first, second = pool.map(lambda lengths: result_of(method, frames, lengths), ([1] * 10, [4, 1, 5]))
+    assert np.array_equal(first, second)
 
 
 def test_only_the_cover_changes(name: str, frames: UInt8Array) -> None:
@@ -57,4 +57,5 @@ def test_independent_fillers_ignore_what_they_cover(name: str, frames: UInt8Arra
 
 def test_noise_is_new_without_a_seed(name: str, frames: UInt8Array) -> None:
     if hasattr(make_filler(name), "seed") and name != "skeleton":
-        assert not np.array_equal(*(result_of(method_of(name, frames, None), frames) for _ in range(2)))
+        first, second = (result_of(method_of(name, frames, None), frames) for _ in range(2))
+        assert not np.array_equal(first, second)

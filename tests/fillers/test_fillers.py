@@ -123,6 +123,7 @@ def test_noise_without_motion() -> None:
         ("blur", {"sigma": "much"}, "invalid sigma='much'"),
         ("blur", {"sigma": 0}, "must be above 0"),
         ("pixelate", {"cell": 0.5}, "at least 1 pixel"),
+        ("resample", {"interpolation": "magic"}, "invalid interpolation='magic'"),
         ("iid_noise", {"statistics": "rainbow"}, "unknown statistics 'rainbow'"),
     ],
 )

@@ -275,7 +275,7 @@ def test_an_animation_can_be_read_again(tmp_path: Path) -> None:
     path = tmp_path / "a.webp"
     moving = cv2.Animation()
     moving.frames = [np.full((32, 48, 3), 30 * index, np.uint8) for index in range(7)]
-    moving.durations = np.arange(10, 80, 10, dtype=np.int32)  # type: ignore[assignment]
+    moving.durations = np.arange(10, 80, 10, dtype=np.int32)
     assert cv2.imwriteanimation(str(path), moving)
     with open_source(path) as source:
         for _ in range(2):
@@ -293,7 +293,7 @@ def test_an_animation_is_read_up_to_its_damage(
     path = tmp_path / "a.png"
     moving = cv2.Animation()
     moving.frames = [rng.integers(0, 255, (32, 48, 3), np.uint8) for _ in range(6)]
-    moving.durations = np.full(6, 100, np.int32)  # type: ignore[assignment]
+    moving.durations = np.full(6, 100, np.int32)
     assert cv2.imwriteanimation(str(path), moving)
     data = path.read_bytes()
     path.write_bytes(data[: len(data) // 2])

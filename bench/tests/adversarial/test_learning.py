@@ -429,7 +429,7 @@ sampling.size = 32
 def test_learn_writes_files_that_obfuscate(root: Path, toml: Path, tmp_path: Path) -> None:
     out = tmp_path / "out"
     args = ["learn", str(toml), "--root", str(root), "--work", str(tmp_path / "work"), "-o", str(out), "--threads", "1"]
-    done = CliRunner().invoke(command, [*args, "--only", "bdq", "-q"], catch_exceptions=False)
+    done = CliRunner().invoke(command, [*args, "--only", "bdq"], catch_exceptions=False)
     assert done.exit_code == 0
     obfuscator = load_learned(out / "bdq-0.safetensors", method="bdq")
     assert obfuscator.size == 32
@@ -438,13 +438,13 @@ def test_learn_writes_files_that_obfuscate(root: Path, toml: Path, tmp_path: Pat
     assert str(root) not in json.dumps(obfuscator.as_record())
     target = out / "bdq-0.safetensors"
     before = target.stat().st_mtime_ns
-    again = CliRunner().invoke(command, [*args, "--only", "bdq", "-q"])
+    again = CliRunner().invoke(command, [*args, "--only", "bdq"])
     assert (again.exit_code, target.stat().st_mtime_ns) == (0, before)  # the same file stays
     told = CliRunner().invoke(command, [*args, "--only", "bdq", "--only", "elr", "--dry-run"]).output
     assert "bdq-0: done" in told
     assert "elr-0: about" in told
     target.write_bytes(b"mine")
-    assert "is another one" in str(CliRunner().invoke(command, [*args, "--only", "bdq", "-q"]).exception)
+    assert "is another one" in str(CliRunner().invoke(command, [*args, "--only", "bdq"]).exception)
     (out / "elr-0.safetensors").write_bytes(b"mine")
     assert "name what is to be learned" in str(CliRunner().invoke(command, [*args, "--only", "elr"]).exception)
     assert target.read_bytes() == b"mine"

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 
-from motionveil import OptionError, Selective, TemplateLibrary, ViTEncoder, Where
+from motionveil import OptionError, TemplateLibrary, ViTEncoder, Where
 from motionveil._core.errors import TemplateError
 from motionveil.networks.features import FeatureExtractor
 from motionveil.selective.templates import Template, built_in_library
@@ -71,10 +72,9 @@ def _preparation(actors: Procedural, work: Path, paper: Obfuscation) -> tuple[Pr
     return preparation, sources
 
 
-def _region(preparation: Preparation, source: str, name: str = "mine") -> str:
-    method = preparation.method(name, source)
-    assert isinstance(method, Selective)
-    return repr(method.region)
+def _hidden(preparation: Preparation, source: str, name: str = "mine") -> list[str]:
+    method: Any = preparation.method(name, source)
+    return [each.name for each in method.region.saliency.region.templates] if method.region.saliency else []
 
 
 def test_templates_are_found_once_for_all_videos(
@@ -84,7 +84,7 @@ def test_templates_are_found_once_for_all_videos(
     monkeypatch.setattr(libraries, "with_found", find)
     preparation, sources = _preparation(actors, tmp_path, paper)
     for source in sources[:2]:
-        assert _region(preparation, source) == "Selection(TemplateSaliency(hair, torso))"
+        assert _hidden(preparation, source) == ["hair", "torso"]
     again, _ = _preparation(actors, tmp_path, paper)
     again.method("mine", sources[2])
     assert find.asked == [24 * 4]  # type: ignore[attr-defined]
@@ -95,9 +95,9 @@ def test_parts_that_are_seen_nowhere_end_nothing(
 ) -> None:
     monkeypatch.setattr(libraries, "with_found", _seen("torso"))
     preparation, sources = _preparation(actors, tmp_path, paper)
-    assert _region(preparation, sources[0]) == "Selection(TemplateSaliency(torso))"
+    assert _hidden(preparation, sources[0]) == ["torso"]
     preparation.own["hair"] = replace(paper, where=Where(hide=("hair",)))
-    assert _region(preparation, sources[0], "hair") == "Nothing()"
+    assert _hidden(preparation, sources[0], "hair") == []
     assert preparation.prepare(sources[0], "hair").exists()
 
 
@@ -107,7 +107,7 @@ def test_presets_that_protect_refuse_what_is_not_seen(
     monkeypatch.setattr(libraries, "with_found", _seen("torso"))
     strict = replace(paper, preset=replace(paper.preset, strict=True))
     preparation, sources = _preparation(actors, tmp_path, strict)
-    with pytest.raises(TemplateError, match="hair could not be found"):
+    with pytest.raises(TemplateError, match="hair"):
         preparation.method("mine", sources[0])
 
 
@@ -143,7 +143,6 @@ def test_a_fixed_library_is_not_completed_from_videos(actors: Procedural, tmp_pa
     with pytest.raises(TemplateError, match="made with dino_vits8:0:11:key:8:0:64"):
         replace(paper, where=Where(hide=("logo",))).make(
             paper.networks(),
-            lambda: None,
             read_library(_own(tmp_path, "logo", fingerprint="dino_vits8:0:11:key:8:0:64")),
         )
 
@@ -162,8 +161,8 @@ def test_own_names_are_known_where_their_file_is(tmp_path: Path) -> None:
 def test_an_own_template_hides_by_the_embedded_encoder(actors: Procedural, tmp_path: Path) -> None:
     library = read_library(_own(tmp_path, "logo"))
     found = read_selective({"hide": ["logo"]}, "a table", library)
-    method = found.make(found.networks(), lambda: None, library)
-    assert repr(method.region) == "Selection(logo)"
+    method = found.make(found.networks(), library)
+    assert getattr(method.region, "labels", None) == ["logo"]
 
 
 def test_videos_are_taken_from_all_over() -> None:

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import InputError, NoiseStatistics, OptionError
+from motionveil import InputError, OptionError
 from motionveil.selective.method import statistics_of
 from motionveil_bench.copies.measuring import dataset_statistics, overlaps
 
@@ -24,17 +24,16 @@ def test_colours_of_all_videos_together(tmp_path: Path) -> None:
     for video, frames in enumerate(pictures):
         for number, frame in enumerate(frames):
             _write(tmp_path / str(video) / f"{number}.png", frame[..., ::-1])
-    found = dataset_statistics([tmp_path / "0", tmp_path / "1"])
+    mean, deviation = statistics_of(dataset_statistics([tmp_path / "0", tmp_path / "1"]))
     values = pictures.reshape(-1, 3) / 255
-    assert found.mean == pytest.approx(values.mean(0), abs=1e-6)
-    assert found.std == pytest.approx(values.std(0), abs=1e-6)
-    assert statistics_of(found.as_text()).mean == pytest.approx(found.mean, abs=1e-4)
+    assert mean == pytest.approx(values.mean(0), abs=1e-4)
+    assert deviation == pytest.approx(values.std(0), abs=1e-4)
     with pytest.raises(InputError, match="no video to measure"):
         dataset_statistics([])
 
 
 def test_statistics_as_text() -> None:
-    assert statistics_of("0.1 0.2 0.3 / 0.4 0.5 0.6") == NoiseStatistics((0.1, 0.2, 0.3), (0.4, 0.5, 0.6))
+    assert statistics_of("0.1 0.2 0.3 / 0.4 0.5 0.6").ravel() == pytest.approx([0.1, 0.2, 0.3, 0.4, 0.5, 0.6])
     for odd in ("0.1 0.2 / 0.4 0.5 0.6", "0.1 0.2 0.3 / 0.4 0.5 6", "kinetic", "nan 0 0 / 0 0 0", ""):
         with pytest.raises(OptionError, match="unknown statistics"):
             statistics_of(odd)

@@ -9,9 +9,10 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from motionveil import Clip, Networks, OptionError, Rectangle, Where
+from motionveil import Clip, OptionError, Rectangle, Where
 from motionveil_bench.arrays import Float32Array
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation, Silhouette, Throughout, get_obfuscation
+from motionveil_bench.copies.remembering import RememberingNetworks
 
 
 @pytest.mark.parametrize("name", OBFUSCATIONS)
@@ -57,7 +58,7 @@ def test_whole_frames_change_everywhere(name: str) -> None:
     found = get_obfuscation(name)
     assert found is not None
     clips = _clips()
-    (made,) = found.make(found.networks(), lambda: None).stream(clips)
+    (made,) = found.make(found.networks()).stream(clips)
     changed = (np.asarray(made.frames) != clips[0].frames).any(-1)
     assert changed.mean() > 0.95
 
@@ -118,6 +119,8 @@ def test_papers_flow_and_colours_depend_on_the_dataset() -> None:
 
 def test_nothing_of_the_picture_passes_through_a_silhouette() -> None:
     where = Where(hide=(), areas=(Rectangle(10, 10, 20, 20),))
-    method = Obfuscation(OBFUSCATIONS["secure"].preset, where, silhouette=True).make(Networks("secure"), lambda: None)
+    method = Obfuscation(OBFUSCATIONS["secure"].preset, where, silhouette=True).make(
+        RememberingNetworks(OBFUSCATIONS["secure"].preset), lambda: None
+    )
     (made,) = method.stream(_clips())
     assert set(np.unique(np.asarray(made.frames))) == {0, 255}

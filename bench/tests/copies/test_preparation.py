@@ -32,7 +32,7 @@ def actors(tmp_path_factory: pytest.TempPathFactory) -> Procedural:
 def test_version_stands_for_encoder_and_templates() -> None:
     """Where this fails, copies that are kept somewhere were made with other ones: raise VERSION."""
     made_with = {name: hashlib.sha256((ASSETS / name).read_bytes()).hexdigest()[:12] for name in MADE_WITH}
-    assert (VERSION, made_with) == (12, MADE_WITH)
+    assert (VERSION, made_with) == (13, MADE_WITH)
 
 
 def test_a_copy_is_made_once(actors: Procedural, tmp_path: Path) -> None:
@@ -114,7 +114,7 @@ def test_noise_of_the_paper_has_the_colours_of_its_datasets(actors: Procedural, 
         found = preparation.obfuscation("paper")
         assert isinstance(found, Obfuscation)
         told.append(found.preset.filler_options["statistics"])
-    measured = dataset_statistics(actors.root / source for source in spread(actors.sources())).as_text()
+    measured = dataset_statistics(actors.root / source for source in spread(actors.sources()))
     assert told == [measured, "kinetics"]
 
 

@@ -9,7 +9,8 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import InputError, OptionError, Selective, open_source
+from motionveil import InputError, OptionError, open_source
+from motionveil.rendering.compositor import Compositor
 from motionveil.selective.method import IidNoise
 from motionveil_bench.copies.obfuscations import OBFUSCATIONS, Obfuscation
 from motionveil_bench.copies.preparation import Preparation
@@ -27,18 +28,18 @@ def _read(**table: object) -> Obfuscation:
 
 
 def test_all_that_the_published_evaluation_can_do() -> None:
-    half = _read(whole_frame=True, strength=0.5, fill="motion_noise", statistics="uniform")
-    assert getattr(half.make(half.networks(), lambda: None).region, "where").strength == 0.5  # noqa: B009
+    half = _read(whole_frame=True, strength=0.5, fill="warped_noise", statistics="uniform")
+    assert getattr(half.make(half.networks()).region, "where").strength == 0.5  # noqa: B009
     background = _read(hide=["person"], inverse=True, fill="solid", fill_options={"colour": "black"})
     assert background.where.inverse
     assert background.preset.filler == "solid"
     small = _read(whole_frame=True, fill="resample", fill_options={"factor": 3, "interpolation": "cubic"})
-    assert "factor=3" in repr(small.make(small.networks(), lambda: None).filler)
+    assert "factor=3" in repr(small.make(small.networks()).filler)
     iid = _read(preset="paper", hide=["arm", "hair"], fill="iid_noise")
     assert (iid.preset.filler, iid.where.hide, iid.preset.coverage.combine) == ("iid_noise", ("arm", "hair"), "mean")
     flow = _read(preset="paper", flow_options={"weights": "raft_small", "scale": 4.0}, combine="max")
     assert (flow.preset.flow_options, flow.preset.coverage.combine) == ({"weights": "raft_small", "scale": 4.0}, "max")
-    assert isinstance(OBFUSCATIONS["iid_noise"].make(half.networks(), lambda: None).filler, IidNoise)
+    assert isinstance(OBFUSCATIONS["iid_noise"].make(half.networks()).filler, IidNoise)
 
 
 @pytest.mark.parametrize(
@@ -86,7 +87,7 @@ def test_masks_from_a_folder(actors: Procedural, tmp_path: Path) -> None:
     preparation.sources = sources
     before = [preparation.place(source, "mine") for source in sources]
     method = preparation.method("mine", sources[0])
-    assert isinstance(method, Selective)
+    assert isinstance(method, Compositor)
     region = method.region
     assert getattr(region, "where").inverse  # noqa: B009
     assert getattr(region, "where").masks  # noqa: B009
@@ -138,8 +139,5 @@ def test_what_belongs_to_a_source(tmp_path: Path) -> None:
     assert list(found.values()) == [
         "boxing/a.mp4", "boxing/b", "s01s02/01/001/rgb*.png", "s01s02/01/002", "c.avi",
     ]  # fmt: skip
-    (tmp_path / "boxing/b/mask").mkdir()
-    assert counterpart(tmp_path, "boxing/b.avi", inside="mask") == tmp_path / "boxing/b/mask"
-    assert counterpart(tmp_path, "c.avi", inside="mask") == tmp_path / "c.avi"
     with pytest.raises(InputError, match=r"has nothing for d/e\.avi; name it d/e with"):
         counterpart(tmp_path, "d/e.avi")

@@ -134,10 +134,7 @@ def test_the_whole_job(frames: UInt8Array, tmp_path: Path) -> None:
     source, times_before = read(film)
     assert times == times_before
     assert np.array_equal(made, joined(list(method.stream(clips_of(source)))))
-    assert result.preview is not None
-    assert result.sheet is not None
-    # Two panels: there is no opacity to show.
-    assert read(result.preview)[0].shape == (7, 50, 140, 3)
+    assert read(result.target.with_suffix(".preview.mkv"))[0].shape == (7, 50, 210, 3)
     assert film.read_bytes() == before
     with pytest.raises(OptionError, match="not both"):
         motionveil.obfuscate_video(film, tmp_path / "x.mkv", obfuscator=method, hide="face")
@@ -148,17 +145,13 @@ def test_any_object_that_streams_will_do(frames: UInt8Array, tmp_path: Path) -> 
         def stream(self, clips: object) -> object:
             return (replace(clip, frames=255 - clip.frames) for clip in clips)  # type: ignore[attr-defined]
 
-        def __repr__(self) -> str:
-            return "Inverted()"
-
     film = write(tmp_path / "in.mkv", frames[:, :, :70], codec="ffv1")
     result = motionveil.obfuscate_video(
         film,
         tmp_path / "out.mkv",
-        obfuscator=Inverted(),  # type: ignore[arg-type]
+        obfuscator=Inverted(),
         encoding=motionveil.Encoding(codec="ffv1"),
         record=True,
     )
     assert np.abs(255 - read(tmp_path / "out.mkv")[0].astype(int) - read(film)[0]).max() <= 2
-    assert result.record is not None
-    assert '"obfuscator": "Inverted()"' in result.record.read_text()
+    assert '"obfuscator": "Inverted"' in Path(f"{result.target}.json").read_text()

@@ -190,7 +190,6 @@ opacity = [0.25, 0.5]
 margin = 0.02
 hold = 0
 grain = 5.5
-statistics = "kinetics"
 [selective.as_it_is]
 """
 
@@ -208,7 +207,7 @@ def test_selective_obfuscations_of_its_own(tmp_path: Path) -> None:
         PRESETS["secure"].with_filler("motion_noise"),
         name="secure, changed",
         coverage=replace(PRESETS["secure"].coverage, thresholds=(0.25, 0.5), margin=0.02, hold=0.0),
-        filler_options={"grain": 5.5, "statistics": "kinetics"},
+        filler_options={"grain": 5.5},
     )
     preparation = Preparation(tmp_path, tmp_path / "work", own=experiment.selective)
     assert preparation.obfuscation("calm") == calm
@@ -247,13 +246,12 @@ def test_a_table_is_written_as_it_is_read() -> None:
         ("hide = 'head'", "hide of .* must be a list"),
         ("opacity = [0.4, 0.2]", r"\[selective.mine\].*two rising numbers"),
         ("opacity = 0.4", "opacity of .* must be a list"),
-        ("margin = 0.7", r"\[selective.mine\].*margin must be between"),
+        ("margin = 0.7", r"\[selective.mine\].*`margin` must be between"),
         ("margin = '1%'", "margin of .* must be a number"),
-        ("hold = -1", r"\[selective.mine\].*hold must be between"),
+        ("hold = -1", r"\[selective.mine\].*`hold` must be between"),
         ("grain = 0", r"\[selective.mine\].*at least 1"),
         ("grain = inf", "must be a number"),
-        ("statistics = 'mine'", r"\[selective.mine\].*unknown statistics 'mine'"),
-        ("statistics = 'video'", r"\[selective.mine\].*colours of the video"),
+        ("fill = 'iid_noise'\nstatistics = 'mine'", r"\[selective.mine\].*unknown statistics 'mine'"),
     ],
 )
 def test_bad_tables_are_refused(tmp_path: Path, table: str, message: str) -> None:

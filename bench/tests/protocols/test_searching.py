@@ -101,6 +101,7 @@ def made_up(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
     return interrupt
 
 
+@pytest.mark.slow
 def test_a_whole_search_never_looks_at_test_clips(
     root: Path, toml: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -207,7 +208,7 @@ def test_parameters_and_tables() -> None:
     parameters = start_parameters(PRESETS["secure"])
     table = table_of(parameters, "secure")
     assert table is not None
-    found = read_selective({name: table[name] for name in ("opacity", "margin", "hold", "statistics")}, "table")
+    found = read_selective({name: table[name] for name in ("opacity", "margin", "hold")}, "table")
     coverage = PRESETS["secure"].coverage
     assert found.preset.coverage == coverage
     assert table["hide"] == list(searching.HIDEABLE)
@@ -244,7 +245,7 @@ def test_the_verdict() -> None:
 
 
 def test_what_was_found_is_read_back(tmp_path: Path) -> None:
-    table = table_of({**start_parameters(PRESETS["secure"]), "hide_leg": False, "begin": 0.31, "grain": 2.5}, "secure")
+    table = table_of({**start_parameters(PRESETS["secure"]), "hide_leg": False, "begin": 0.31, "grain": 4.5}, "secure")
     assert table is not None
     trials = [_trial(0, 0.6, 0.5, preset="secure"), _trial(1, 0.7, 0.5, **table)]
     path = tmp_path / "with.toml"

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from math import ceil
+from typing import Literal
 
 import cv2
 import numpy as np
@@ -100,16 +101,19 @@ class Pixelation(_PerFrame):
 
 @dataclass(kw_only=True, eq=False)
 class Resampling(_PerFrame):
-    """Downsampling to a short side in pixels, and bilinear upsampling (Wu et al., TPAMI 2020)."""
+    """Downsampling by a factor, or else to a short side in pixels, and upsampling (Wu et al., TPAMI 2020)."""
 
     short_side: int = 32
+    factor: float | None = None
+    interpolation: Literal["nearest", "linear", "cubic"] = "linear"
 
     def __post_init__(self) -> None:
-        if self.short_side < 1:
-            raise OptionError(f"the short side must be at least 1 pixel, not {self.short_side}")
+        if not (self.short_side >= 1 and (self.factor is None or self.factor >= 1)):
+            raise OptionError("the short side and the factor must be at least 1")
 
     def _fill(self, frame: UInt8Array, opacity: Float32Array) -> UInt8Array:
-        return _resampled(frame, min(frame.shape[:2]) / self.short_side, cv2.INTER_LINEAR)
+        upsampling = getattr(cv2, f"INTER_{self.interpolation.upper()}")
+        return _resampled(frame, self.factor or min(frame.shape[:2]) / self.short_side, upsampling)
 
 
 def _resampled(frame: UInt8Array, factor: float, upsampling: int) -> UInt8Array:

@@ -18,7 +18,6 @@ from motionveil.cli.options import Number, Whole
 from motionveil.cli.terminal import is_quiet, say
 
 from ..files import check_folder, write_file
-from ..learned import load_learned
 
 if TYPE_CHECKING:
     from ..adversarial.learner import Instance
@@ -308,6 +307,8 @@ def report_command(
 @click.option("--overwrite", is_flag=True, help="Overwrite existing output.")
 def apply_command(checkpoint: Path, source: str, output: Path, overwrite: bool) -> None:
     """Obfuscate a video with a CHECKPOINT of: motionveil bench learn"""
+    from ..learned import load_learned  # torch is slow to import
+
     options = Options(obfuscator=load_learned(checkpoint), overwrite=overwrite)
     say("motionveil: warning: a learned method hides only what its training covered; check the result", error=True)
     run_one(source, output, options)

@@ -78,7 +78,7 @@ class Preset:
 
         return {
             **{key: getattr(self, key) for key in ("name", "features", "flow", "filler", "strict")},
-            "coverage": asdict(self.coverage),
+            "coverage": asdict(self.coverage) | {"thresholds": [*self.coverage.thresholds]},
             **{key: plain(value) for key, value in vars(self).items() if key.endswith("_options")},
         }
 
