@@ -120,7 +120,7 @@ def test_papers_flow_and_colours_depend_on_the_dataset() -> None:
 def test_nothing_of_the_picture_passes_through_a_silhouette() -> None:
     where = Where(hide=(), areas=(Rectangle(10, 10, 20, 20),))
     method = Obfuscation(OBFUSCATIONS["secure"].preset, where, silhouette=True).make(
-        RememberingNetworks(OBFUSCATIONS["secure"].preset), lambda: None
+        RememberingNetworks(OBFUSCATIONS["secure"].preset)
     )
     (made,) = method.stream(_clips())
     assert set(np.unique(np.asarray(made.frames))) == {0, 255}

@@ -174,14 +174,13 @@ class _Finder:
         mixed = 0.75 * finer + 0.25 * imaging.smooth(own.astype(np.float32), 1.5) > 0.5
         for other in others:
             mixed &= own | np.isin(other.within(box), (0, FRINGE))
+        iou = (mixed & own).sum() / (mixed | own).sum()
+        # It refines the outline. It knows neither wide clothes nor close-ups, so it takes nothing from the inside.
+        mixed |= imaging.distance_transform(own) > 0.04 * np.sqrt(own.sum())
         outside = (~own).view(np.uint8)
         nearest = cv2.distanceTransformWithLabels(outside, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)[1]
         found = cropped(np.where(mixed, np.append(np.uint8(0), cells[own])[nearest], np.uint8(0)), box, person.score)
-        return (
-            (person, 0.0)
-            if found is None
-            else (united(person.as_fringe(), found), (mixed & own).sum() / (mixed | own).sum())
-        )
+        return (person, 0.0) if found is None else (united(person.as_fringe(), found), iou)
 
     def _with_face(self, head: Head) -> Head:
         """A head of the pose network, with the finer estimate from its face if that can be seen."""

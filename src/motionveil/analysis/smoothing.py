@@ -1,17 +1,19 @@
-"""Smooths landmarks over a track: a limb does not come and go or tremble, and a head keeps its owner."""
+"""Smooths silhouettes and landmarks over a track: nothing comes and goes or trembles, and a head keeps its owner."""
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import reduce
 
 import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head
-from ..scene.scene import HEAD, Detection, Keyframe, cropped, united, whole
+from ..scene.motion import grown
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, slices, united, whole
 
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
@@ -34,8 +36,10 @@ def smoothed(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[Keyframe
 def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) -> Keyframe:
     near = [each for each in window if abs(each.time - keyframe.time) <= seconds]
     detections, steady = [], dict[int, Head]()
+    changed = np.any([each.changed | (each.flows is None) for each in near[1:] or near], 0)
     for person in keyframe.detections:
         track = [(each.time - keyframe.time, d) for each in near for d in each.detections if d.track == person.track]
+        person = _with_steady_shape(person, track, changed)
         if (head := _steady_head(track)) is not None:
             steady[person.track] = Head(*head.tolist())
             head = person.head if _is_at(person.head, head) else head
@@ -43,6 +47,18 @@ def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) ->
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         detections.append(person if is_bare else _with_neighbours(person, track))
     return replace(keyframe, detections=tuple(_with_own_head(each, steady, keyframe.grid) for each in detections))
+
+
+def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection]], changed: Mask) -> Detection:
+    """What belongs to somebody before and after, and has not changed, does so now."""
+    before, after = ([each for time, each in track if side * time > 0 and not each.is_assumed] for side in (-1, 1))
+    if person.is_assumed or person.label != PERSON or not (before and after):
+        return person
+    earlier, later = reduce(united, before[::-1]), reduce(united, after)
+    box = grown(earlier.box, 0, (changed.shape[0], changed.shape[1])) or person.box
+    cells = np.stack([earlier.within(box), later.within(box)])
+    is_steady = ((cells > 0) & (cells != FRINGE)).all(0) & ~changed[slices(box)]
+    return reduce(united, filter(None, [cropped(cells[0] * is_steady, box, 0)]), person)
 
 
 def _is_at(head: Float32Array | None, other: Float32Array) -> bool:
