@@ -66,6 +66,15 @@ def test_a_deleted_person_is_found_again(editor: Editor, film: Path) -> None:
     assert editor.covered()[red].all()
 
 
+@pytest.mark.parametrize("choices", [{"keep_people": [2]}, {"only_people": [1]}])
+def test_a_missed_person_is_hidden_whatever_was_chosen(editor: Editor, choices: Any) -> None:
+    editor.act("choose", choices=choices)
+    editor.act("delete", 2)
+    assert world.pixels_of(editor.preview(1), world.BLUE).any()
+    editor.act("person", time=1, box=[210 / 240, 0.5] * 2)
+    assert not world.pixels_of(editor.preview(1), world.BLUE).any()
+
+
 def test_tracks_are_split_merged_cut_and_extended(editor: Editor, film: Path) -> None:
     assert editor.act("split", 1, time=1) == {1: [[0, 1]], 2: [[0, 2]], 3: [[1, 2]]}
     assert editor.act("merge", 3, 1) == {1: [[0, 2]], 2: [[0, 2]]}

@@ -107,6 +107,7 @@ class PromptedSegmenter:
     """SAM or SAM 2 (Ravi et al., 2024) on single frames, see `HubSegmenter`."""
 
     def __init__(self, folder: Path) -> None:
+        silence_logging()
         is_second = "sam2" in (folder / "config.json").read_text("utf-8")
         kind = transformers.Sam2Model if is_second else transformers.SamModel
         self._model = kind.from_pretrained(folder, local_files_only=True, use_safetensors=True).eval()

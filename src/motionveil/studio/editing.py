@@ -208,9 +208,10 @@ class Action:
     def _new(self, label: str) -> tuple[int, int]:
         """The key and the number of a new track."""
         scene = self.video.scene
-        return _FIRST_KEY + len(scene.edits), (label == PERSON) * (
-            1 + max([0, *scene.tracks, *(each.number for each in scene.edits)])
-        )
+        # A number that was ever chosen is not given again, as that could leave somebody visible.
+        chosen = (number for name in ("keep_people", "only_people") for number in scene.choices.get(name, ()))
+        last = max([0, *scene.tracks, *chosen, *(each.number for each in scene.edits)])
+        return _FIRST_KEY + len(scene.edits), last + 1 if label == PERSON else 0
 
     def _around(self, time: float | None = None) -> list[Keyframe]:
         """The keyframe at a time, or those before and after it."""
@@ -246,6 +247,8 @@ class Action:
         key, number = (track.key, track.number) if track else self._new(label)
         best = times[0], *next(iter(found.values())).box
         self.video.scene.edit(Edit("draw", key, min(times), max(times), number=number, label=label, best=best), found)
+        if number and track is None and (only := where_in(self.video.scene).only_people):
+            self.video.scene.edit(Edit("choose", choices={"only_people": [*only, number]}))
 
 
 QUICK = ("choose", "undo", "redo", "delete", "end", "begin", "split", "merge", "trust", "dismiss")
