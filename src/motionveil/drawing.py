@@ -9,7 +9,7 @@ import numpy as np
 from . import imaging
 from ._core.atomic_files import write_file
 from ._core.errors import OutputError
-from ._core.types import Float32Array, Point, UInt8Array
+from ._core.types import Float32Array, UInt8Array
 
 _FONT = cv2.FONT_HERSHEY_SIMPLEX
 _BAR = 22  # height of caption bars in pixels
@@ -51,15 +51,6 @@ def contact_sheet(rows: Sequence[tuple[str, Sequence[tuple[str, UInt8Array]]]], 
         drawn.append(labelled(row, heading) if heading else row)
     width = max(row.shape[1] for row in drawn)
     return np.vstack([np.pad(row, [(0, 0), (0, width - row.shape[1]), (0, 0)]) for row in drawn])
-
-
-def mark_point(picture: UInt8Array, point: Point) -> UInt8Array:
-    """A copy with a ring around one point."""
-    marked = picture.copy()
-    radius = max(4, min(picture.shape[:2]) // 60)
-    for colour, thickness in (((0, 0, 0), 4), ((255, 230, 0), 2)):
-        cv2.circle(marked, (round(point.x), round(point.y)), radius, colour, thickness, cv2.LINE_AA)
-    return marked
 
 
 def encode_image(picture: UInt8Array, suffix: str) -> bytes:

@@ -2,6 +2,7 @@
 
 import time
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -9,7 +10,7 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import Scene
+from motionveil import Scene, ViTEncoder
 from motionveil.networks.engine.openvino import OpenVINONetwork
 
 from ..analysis import world
@@ -90,6 +91,18 @@ def test_an_area_is_resized_and_stays_so(editor: Editor) -> None:
     editor.act("resize", time=1, box=[0, 0, 0.5, 0.1])
     editor.act("resize", time=1, box=[0, 0, 0.3, 0.1])
     assert editor.covered()[[0, 25, 49], 4].sum(1) == pytest.approx([24, 72, 72], abs=6)
+
+
+@pytest.mark.parametrize(
+    "action", [{"kind": "moving", "box": [0.25, 0.2, 0.41, 0.9]}, {"kind": "similar", "box": [80 / 240, 0.5] * 2}]
+)
+def test_a_thing_is_covered_wherever_it_goes(
+    editor: Editor, film: Path, action: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("motionveil.studio.editing.ViTEncoder", partial(ViTEncoder, short_side=224))
+    editor.act("delete", 1)
+    editor.act(**action, time=1)
+    assert editor.covered()[world.pixels_of(read(film)[0], world.RED)].mean() > 0.7  # in one place: 0.2
 
 
 def test_previews_follow_choices_without_networks(editor: Editor, monkeypatch: pytest.MonkeyPatch) -> None:

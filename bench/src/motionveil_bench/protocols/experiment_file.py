@@ -77,13 +77,7 @@ def read_experiment(
         raise InputError(f"{path} is no experiment file ({error})") from error
     file = read_settings(_File, {**table, **({"dataset": dataset} if dataset else {})}, str(path))
     library = read_library(templates or (path.parent / file.templates if file.templates else None))
-    special: dict[str, dict[str, Table]] = {}
-    common: dict[str, Any] = {}
-    for key, given, start in (("training", file.training, Training()), ("sampling", file.sampling, Sampling())):
-        own = {name: value for name, value in given.items() if not isinstance(value, Mapping)}
-        common[key] = changed(start, own, f"[{key}] of {path}")
-        for name in set(given) - set(own):
-            special.setdefault(name, {})[key] = given[name]
+    common, special = _training_and_sampling(file, path)
     experiment = Experiment(
         name=file.name or path.stem,
         dataset=file.dataset,
@@ -116,6 +110,17 @@ def read_experiment(
     )
     if pretrained or file.pretrained:
         published = published_weights(sorted(experiment.every_network() - set(experiment.weights)))
-        weights = {name: str(file) for name, file in published.items()}
-        return replace(experiment, weights={**experiment.weights, **weights})
+        return replace(experiment, weights={**experiment.weights, **{name: str(at) for name, at in published.items()}})
     return experiment
+
+
+def _training_and_sampling(file: _File, path: Path) -> tuple[dict[str, Any], dict[str, dict[str, Table]]]:
+    """The settings for all networks, and the tables of single ones."""
+    special: dict[str, dict[str, Table]] = {}
+    common: dict[str, Any] = {}
+    for key, given, start in (("training", file.training, Training()), ("sampling", file.sampling, Sampling())):
+        own = {name: value for name, value in given.items() if not isinstance(value, Mapping)}
+        common[key] = changed(start, own, f"[{key}] of {path}")
+        for name in set(given) - set(own):
+            special.setdefault(name, {})[key] = given[name]
+    return common, special
