@@ -16,6 +16,7 @@ from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.keypoints import BODY
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import (
+    HEAD,
     PERSON,
     Box,
     Detection,
@@ -124,10 +125,12 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
 
 
 def _handedness(person: Detection) -> float:
-    """1 if fingers are seen, and little else; -1 if joints or a face are; else 0."""
+    """1 if fingers are seen, and little else; -1 if joints or a face are; else minus the share of head cells."""
     if person.head is not None or (person.keypoints is not None and person.keypoints[BODY].any()):
         return -1.0
-    return float(person.keypoints is not None and 4 * (person.cells == _TORSO).sum() < person.silhouette.sum())
+    size = max(1, int(person.silhouette.sum()))
+    is_hand = person.keypoints is not None and 4 * (person.cells == _TORSO).sum() < size
+    return 1.0 if is_hand else -float(np.isin(person.cells, HEAD).sum()) / size
 
 
 def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
