@@ -1,6 +1,7 @@
 """Tracks go out and come in."""
 
 import csv
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -84,3 +85,9 @@ def test_broken_tracks_are_refused(text: str, says: str, run: Run, video: Path, 
     (tmp_path / "tracks").write_text(text)
     assert says in complaint(run("analyse", video, "--tracks", tmp_path / "tracks", "-o", tmp_path / "a.scene"))
     assert [each.name for each in tmp_path.iterdir()] == ["tracks"]
+
+
+def test_tracks_are_files(run: Run, video: Path, scene: Scene, tmp_path: Path) -> None:
+    assert "is not a file" in complaint(run("analyse", video, "--tracks", os.devnull, "-o", tmp_path / "a.scene"))
+    (folder := tmp_path / "a.csv").mkdir()
+    assert "is a folder" in complaint(run("export", video.with_suffix(".scene"), "-o", folder, "--overwrite"))

@@ -145,7 +145,9 @@ def export_tracks(scene: Scene, target: str | Path, *, overwrite: bool = False) 
     target = Path(target)
     if target.suffix.lower() not in FORMATS:
         raise OptionError(f"tracks cannot be written as {target.name}; choose one of {', '.join(FORMATS)}")
-    if target.is_dir() or (target.exists() and not overwrite):
+    if target.is_dir():
+        raise OutputError(f"{target} is a folder; choose another name")
+    if target.exists() and not overwrite:
         raise OutputError(f"{target} already exists: choose another name or pass `overwrite=True`")
     try:
         with temporary_path(target, folder=True) as folder:
@@ -162,6 +164,8 @@ def read_tracks(path: Path, width: int, height: int, last: int | None) -> dict[i
 
     last: the index of the video's last frame, if known. Raises InputError if the file is broken or does not fit.
     """
+    if not path.is_file():  # a device or pipe may never end
+        raise InputError(f"{path} is not a file; give one in the format MOT or COCO")
     try:
         text = path.read_text("utf-8-sig")
     except (OSError, ValueError) as error:
