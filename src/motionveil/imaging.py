@@ -97,7 +97,7 @@ def components(mask: Mask) -> npt.NDArray[np.int32]:
     return cv2.connectedComponents(mask.astype(np.uint8))[1]
 
 
-def box_of(mask: Mask, margin: int = 0) -> tuple[slice, slice]:
+def box_of(mask: Mask | UInt8Array, margin: int = 0) -> tuple[slice, slice]:
     """Rows and columns of the bounding box of a mask (h, w), with a margin in pixels; empty for an empty mask."""
     left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
     rows = slice(max(0, top - margin), min(mask.shape[0], top + height + margin))

@@ -39,10 +39,11 @@ def test_somebody_who_is_there_for_a_few_frames(first: int, count: int) -> None:
     assert np.flatnonzero(cover.any((1, 2))).tolist() == [*range(first, first + count)]
 
 
-def test_a_tiny_change_makes_a_keyframe() -> None:
+@pytest.mark.parametrize("colour", [RED, (0, 0, 0)])
+def test_a_tiny_change_makes_a_keyframe_if_it_may_be_a_person(colour: tuple[int, int, int]) -> None:
     frames = film(20)
-    frames[7, 50:56, 100:106] = 0
-    assert 7 in [keyframe.index for keyframe in scene_of(frames).keyframes()]
+    frames[7, 50:56, 100:106] = colour
+    assert (7 in [keyframe.index for keyframe in scene_of(frames).keyframes()]) == (colour == RED)
 
 
 def test_a_dissolve_is_covered_from_its_first_frame() -> None:

@@ -59,6 +59,9 @@ class ColourFinder:
     has_heads: bool = False
     looks: list[int] = field(default_factory=list)
 
+    def glance(self, frame: UInt8Array, places: Iterable[Any], cells: np.ndarray) -> bool:
+        return bool((np.ptp(frame, axis=2) >= self.saturation)[cells].any())
+
     def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> tuple[list[Detection], None]:
         self.looks.append(len(self.looks))
         count, numbers = cv2.connectedComponents((np.ptp(frame, axis=2) >= self.saturation).astype(np.uint8))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cache
 from itertools import chain, dropwhile
 from typing import Any
 
@@ -14,10 +15,10 @@ from .. import imaging
 from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator
-from ..scene.motion import displacements, shift_of
-from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union
+from ..scene.motion import displacements, shift_of, simplified
+from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
-from .keyframes import Frame, changes, frames_of, gestures, owners_of, places_of, stretches_of, unexplained
+from .keyframes import Change, Frame, changes, frames_of, gestures, owners_of, places_of, stretches_of, unexplained
 from .landmarks import with_colours, with_landmarks
 from .opinion import Opinion
 from .people import PeopleFinder, joined_at_seam
@@ -44,8 +45,6 @@ class _Look:
 @dataclass(frozen=True, eq=False)
 class Analyser:
     """Turns frames into keyframes. Holds networks and settings only, so that it can analyse several videos at once.
-
-    Keyframes and tracks of people do not depend on which things are looked for.
 
     Attributes:
         people: Finds people; None if they are not needed.
@@ -126,7 +125,8 @@ class Analyser:
             keyframes = []
             for look in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= look.frame.index]
-                flows, people = _flows(steps), (last.owners | look.owners) > 0
+                people = (last.owners | look.owners) > 0
+                flows = simplified(_flows(steps), union([*last.detections, *look.detections], reference.shape[:2]))
                 backwards = displacements(flows)[0][-1]
                 changed, reference = changes(look.frame.grey, reference, backwards, people, self.tuning)
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
@@ -138,30 +138,40 @@ class Analyser:
         """Look at frames between two keyframes, until all are explained. frames: those after the first keyframe."""
         if len(frames) < 2:
             return []
-        to_first, to_last = displacements(_flows(frames))
-        both = (first.frame, *frames)
+        (to_first, to_last), both = displacements(_flows(frames)), (first.frame, *frames)
 
-        def check(index: int) -> tuple[Mask, bool]:
-            sides = (first, to_first[index]), (last, to_last[index])
+        @cache
+        def check(index: int) -> Change:
+            # The two keyframes are compared with each other, and other frames with the nearer one first.
+            order = 1 if 0 < 2 * index <= len(frames) or index == len(frames) else -1
+            sides = [(first, to_first[index]), (last, to_last[index])][::order]
             return unexplained(both[index], [(each.frame.grey, each.owners, flow) for each, flow in sides], self.tuning)
 
         # A millisecond allows for rounded times.
-        seconds = last.frame.time - first.frame.time - 1e-3
+        seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
         is_long = seconds > self.tuning.keyframe_seconds or len(frames) > self.every
         is_long |= seconds > self.tuning.gesture_seconds and gestures(first.detections, last.detections)
-        checks = {} if is_long else {index: check(index) for index in range(len(both))}
-        index = len(frames) // 2
-        if checks and not any(is_gone for _, is_gone in checks.values()):
-            index = max(range(1, len(frames)), key=lambda index: np.count_nonzero(checks[index][0]))
-            if not checks[index][0].any():
+        if not is_long and not any(check(each).is_gone for each in range(len(both))):
+            order = sorted(range(1, len(frames)), key=lambda index: -np.count_nonzero(check(index).new))
+            if not (index := next((each for each in order if self._may_show_more(both[each], check(each).new)), 0)):
                 return []
-        new = (checks.get(index) or check(index))[0]
-        opinion, places, grid = None, places_of(new, self.tuning.close_looks), first.owners.shape
-        if first.opinion and last.opinion and new.mean() < self.tuning.unexplained_share:
-            opinion = Opinion.between([(first.opinion, to_first[index]), (last.opinion, to_last[index])], new)
+        change, opinion, grid = check(index), None, first.owners.shape
+        if first.opinion and last.opinion:
+            sides = (first.opinion, to_first[index]), (last.opinion, to_last[index])
+            opinion = Opinion.between(sides, change.other, change.new)
         expected = [*_moved(first.detections, -to_first[index], grid), *_moved(last.detections, -to_last[index], grid)]
-        look = self._look(both[index], opinion, [*expected, *places])
+        look = self._look(both[index], opinion, [*expected, *places_of(change.new, self.tuning.close_looks)])
         return [*self._between(first, frames[:index], look), look, *self._between(look, frames[index:], last)]
+
+    def _may_show_more(self, frame: Frame, new: Mask) -> bool:
+        """Whether the unexplained cells of a frame may show anything to hide. Cars and leaves need no keyframes."""
+        if not new.any() or self.people is None or self.things or self.sources:
+            return bool(new.any())
+        most = self.tuning.close_looks
+        places = places_of(new, most + 1)
+        if len(places) > most or new.mean() >= self.tuning.unexplained_share:
+            places = [whole(new.shape), *places[:most]]
+        return self.people.glance(np.asarray(frame.image), places, new)
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -13,7 +14,7 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
 from ..scene.keypoints import HANDS, size_of_hand
-from ..scene.motion import FLOW_STEPS, source_points, warped
+from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import Box, Detection, grid_of, slices
 from .tuning import Tuning
 
@@ -39,7 +40,7 @@ class Frame:
 def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
     recent = deque[UInt8Array](maxlen=2 * _FADE + 1)
-    for clip in with_motion(clips, DISFlow(short_side=180, refinements=1)):
+    for clip in with_motion(clips, DISFlow(short_side=144, refinements=1)):
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
         for index, (image, flow) in enumerate(zip(clip.frames, clip.flow_to_previous or (), strict=True)):
@@ -86,23 +87,37 @@ def differs(grey: UInt8Array, expected: UInt8Array, level: int) -> Mask:
     return np.asarray(cv2.max(above, below) > level)
 
 
-def unexplained(frame: Frame, neighbours: Sequence[Neighbour], tuning: Tuning) -> tuple[Mask, bool]:
+class Change(NamedTuple):
     """What the neighbouring keyframes do not explain in a frame.
 
-    Returns:
-        The cells outside of all people that look like nothing that was seen there, and whether somebody large is gone.
+    Attributes:
+        other: (rows, columns), the cells that look like nothing that flow brings there.
+        new: Those of them that lie outside of all people.
+        is_gone: Whether somebody large is gone.
     """
-    new, is_gone = np.ones(frame.grey.shape, bool), False
-    for grey, owners, flow in neighbours:
-        points = source_points(flow, grey.shape)
-        is_other = differs(frame.grey, imaging.sample(grey, points), tuning.unexplained_level)
-        moved = imaging.sample(owners, points, nearest=True)
+
+    other: Mask
+    new: Mask
+    is_gone: bool
+
+
+def unexplained(frame: Frame, neighbours: Iterable[Neighbour], tuning: Tuning) -> Change:
+    """Compare a frame with keyframes, the nearest first, until it is explained."""
+    other, new, is_gone = np.ones(frame.grey.shape, bool), np.ones(frame.grey.shape, bool), False
+    for grey, owners, coarse in neighbours:
+        flow = on_grid(coarse, grey.shape)
+        is_other = differs(frame.grey, warped(grey, flow), tuning.unexplained_level)
+        moved = warped(owners, flow, nearest=True)
         # Beside whatever moves, flow drags the background along.
         new &= is_other & (moved == 0) & ((owners > 0) | differs(frame.grey, grey, tuning.unexplained_level))
-        before, after = (np.bincount(each[::2, ::2].ravel(), minlength=256)[1:] for each in (owners, moved * ~is_other))
-        is_large = 4 * before >= tuning.large_share * owners.size
+        other &= is_other
+        before, after = (np.bincount(each[::4, ::4].ravel(), minlength=256)[1:] for each in (owners, moved * ~is_other))
+        is_large = 16 * before >= tuning.large_share * owners.size
         is_gone |= bool((after < (1 - tuning.abrupt_share) * before)[is_large].any())
-    return cv2.morphologyEx(new.view(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)) > 0, is_gone
+        new = cv2.morphologyEx(new.view(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)).view(bool)
+        if not (is_gone or new.any()):
+            break
+    return Change(other, new, is_gone)
 
 
 def gestures(first: Sequence[Detection], last: Sequence[Detection]) -> bool:

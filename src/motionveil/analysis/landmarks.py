@@ -11,19 +11,33 @@ from itertools import islice, product
 
 import cv2
 import numpy as np
-from scipy.optimize import linear_sum_assignment
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator, Pose, Square
-from ..scene.keypoints import BODY, ELBOW, HANDS, INDEX, KEYPOINTS, PINKY, VISIBLE, WRIST, Head, reach_of, unit
+from ..scene.keypoints import (
+    BODY,
+    ELBOW,
+    HANDS,
+    INDEX,
+    KEYPOINTS,
+    PINKY,
+    VISIBLE,
+    WRIST,
+    Head,
+    reach_of,
+    size_of_hand,
+    unit,
+)
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, Detection, cropped, slices, united, whole
+from ..scene.scene import FRINGE, HEAD, Detection, cropped, has_values, slices, united, whole
+from .tracking import best_pairs
 
 _BODY_SIZE = 0.2  # of the short side, from which people get joints
-_FACE_SIZE, _HAND_SIZE = 24, 22  # in pixels, from which faces and hands get landmarks
+_FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get landmarks
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
+_REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a head
 _FACE = 11  # the number of joints of the pose network that lie in the face
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
 _FACE_PART, _HAND_PART, _ARM_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm"))
@@ -33,9 +47,10 @@ _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg
 def with_colours(person: Detection, picture: UInt8Array) -> Detection:
     """Set the colours of somebody, given the frame on the grid, (rows, columns, 3) uint8 RGB."""
     # Coarse in lightness, finer in hue. The most saturated colours share the outermost bins.
-    lab = cv2.cvtColor(picture[slices(person.box)], cv2.COLOR_RGB2Lab).clip((0, 64, 64), (255, 191, 191))
+    lab = cv2.cvtColor(picture[slices(person.box)], cv2.COLOR_RGB2Lab)
+    lab = cv2.min(cv2.max(lab, (0, 64, 64, 0)), (255, 191, 191, 0))
     mask = (person.silhouette if person.silhouette.any() else person.cells > 0).view(np.uint8)
-    counts = cv2.calcHist([lab.astype(np.uint8)], [0, 1, 2], mask, [4, 16, 16], [0, 256, 64, 192, 64, 192])
+    counts = cv2.calcHist([lab], [0, 1, 2], mask, [4, 16, 16], [0, 256, 64, 192, 64, 192])
     return replace(person, colours=np.sqrt(counts.ravel() / max(1.0, float(counts.sum())), dtype=np.float32))
 
 
@@ -48,8 +63,9 @@ def with_landmarks(
         estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
     )
     people, heads = _with_faces(people, finder.faces(people), grid)
+    people, hands = finder.with_hands(people)
     return [
-        finder.described(each, heads.get(index), [other for other in people if other is not each])
+        finder.described(each, heads.get(index), hands[index], [other for other in people if other is not each])
         for index, each in enumerate(people)
     ]
 
@@ -65,12 +81,11 @@ def _with_faces(
     people, outlines = [*people], [_outline(face, grid) for face in faces]
     shared, affinity = np.zeros((2, len(faces), len(people)))
     for (row, outline), (column, person) in product(enumerate(outlines), enumerate(people)):
-        inside, head = outline[slices(person.box)], np.isin(person.cells, HEAD)
+        inside, head = outline[slices(person.box)], has_values(person.cells, HEAD)
         shared[row, column] = (inside & person.silhouette).sum() / max(1, outline.sum())
         # Whoever has a head elsewhere is less likely to own it.
         affinity[row, column] = shared[row, column] * (1 + (inside & head).sum()) / (1 + head.sum())
-    pairs = zip(*linear_sum_assignment(affinity, maximize=True), strict=True)
-    owners = {row: column for row, column in pairs if shared[row, column] > 0.1}
+    owners = {row: column for row, column in best_pairs(affinity) if shared[row, column] > 0.1}
     for row, outline in enumerate(outlines):
         face = cropped(outline * np.uint8(_FACE_PART), whole(grid), _CONFIRMED)
         if face is not None and row in owners:
@@ -87,9 +102,9 @@ def _with_faces(
     return people, {column: _head_of_face(faces[row]) for row, column in owners.items()}
 
 
-def _outline(face: Float32Array, grid: tuple[int, int]) -> Mask:
+def _outline(points: Float32Array, grid: tuple[int, int]) -> Mask:
     outline = np.zeros(grid, np.uint8)
-    cv2.fillConvexPoly(outline, cv2.convexHull(np.rint(face[:, :2]).astype(np.int32)), 1)
+    cv2.fillConvexPoly(outline, cv2.convexHull(np.rint(points[:, :2]).astype(np.int32)), 1)
     return outline.view(bool)
 
 
@@ -111,15 +126,39 @@ class _Finder:
     def faces(self, people: Sequence[Detection]) -> list[Float32Array]:
         """The landmarks (468, 3) of each large face."""
         size = np.array(self.image.shape[1::-1], np.float32)
-        is_filled = any(np.isin(each.cells, HEAD).sum() > 0.4 * np.prod(self.grid) for each in people)
+        is_filled = any(has_values(each.cells, HEAD).sum() > 0.4 * np.prod(self.grid) for each in people)
         squares = self.estimator.faces(
             self.image, Square((size - 1) * np.float32(0.5), float(size.max()) * (1 + 2 * is_filled))
         )
         found = (self._face(square) for square in squares if square.side >= 1.5 * _FACE_SIZE)
         return [face for face in found if face is not None]
 
-    def described(self, person: Detection, face: Head | None, others: Sequence[Detection]) -> Detection:
-        """Somebody with their landmarks. face: their head, if it is known."""
+    def with_hands(self, people: Sequence[Detection]) -> tuple[list[Detection], list[list[Float32Array]]]:
+        """Give each large hand (21, 4) to the person on whom it lies. Returns the people, and up to two hands of each.
+
+        A hand that lies on nobody is somebody whom the other networks missed.
+        """
+        people, hands = [*people], [list[Float32Array]() for _ in people]
+        if all(each.silhouette.sum() * self.scale**2 < (4 * _HAND_SIZE) ** 2 for each in people):
+            return people, hands
+        size = np.array(self.image.shape[1::-1], np.float32)
+        for palm in self.estimator.palms(self.image, Square((size - 1) * np.float32(0.5), float(size.max()))):
+            hand = self._hand(Square(self._reduced(palm.centre), palm.side / self.scale, palm.angle))
+            if hand is None or any(_is_same(hand, other) for each in hands for other in each):
+                continue
+            shares = [self._share_on(hand, each, round(0.3 * size_of_hand(hand))) for each in people]
+            if max(shares) >= 0.5 and len(own := hands[int(np.argmax(shares))]) < 2:
+                own.append(hand)
+            elif max(shares) < 0.5 and (
+                new := cropped(_outline(hand, self.grid) * np.uint8(_HAND_PART), whole(self.grid), 0.3)
+            ):
+                people, hands = [*people, new], [*hands, [hand]]
+        return people, hands
+
+    def described(
+        self, person: Detection, face: Head | None, hands: Sequence[Float32Array], others: Sequence[Detection]
+    ) -> Detection:
+        """Somebody with their landmarks. face, hands: their head and hands, as far as these are known."""
         keypoints, head = np.zeros((len(KEYPOINTS), 4), np.float32), None
         cells = next(_pieces(person, HEAD), np.zeros((0, 2), np.float32))
         if face is not None:
@@ -127,27 +166,43 @@ class _Finder:
             cells = cells[np.linalg.norm(cells - face[:2], axis=1) <= 1.2 * face.radius]
         area = max(1, int(np.count_nonzero(person.silhouette)))
         shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / area
-        has_body = len(cells) / area + shares[_HAND_PART] < 0.6 and (len(cells) or min(shares[_TORSO_AND_LEGS]) > 0.15)
+        has_trunk = min(shares[_TORSO_AND_LEGS]) > 0.15
+        of_hands = max(shares[_HAND_PART], sum(1.5 * size_of_hand(hand) ** 2 for hand in hands) / area)
+        has_body = len(cells) / area + of_hands < 0.6 and (len(cells) or has_trunk)
         is_large = max(person.cells.shape) >= _BODY_SIZE * min(self.grid)
         for square in _body_squares(person, cells) if has_body and is_large else ():
             pose = self.estimator.pose(self.image, self._enlarged(square))
             joints = np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]])
-            if pose.confidence > 0.5 and self._fits(joints[:33][joints[:33, 3] >= VISIBLE], person):
+            body = joints[_FACE:33, [0, 1, 3, 2]]
+            is_seen = pose.confidence > 0.5 and _is_in_proportion(body, face, hands)
+            if is_seen and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], person) >= _FITTING:
                 refined, iou = self._refined(person, others, pose, square)
                 is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
-                if (is_at_head and iou >= _AGREEING[0]) or (
-                    min(shares[_TORSO_AND_LEGS]) > 0.15 and iou >= _AGREEING[1]
-                ):
-                    keypoints[BODY], person = joints[_FACE:33, [0, 1, 3, 2]], refined
+                if (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1]):
+                    keypoints[BODY], person = body, refined
                     head = _head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))
                     break
         head = face or (head and self._with_face(head))
-        for side, square in _hand_squares(person, keypoints):
-            if square.side * self.scale >= 2.5 * _HAND_SIZE:
-                keypoints[HANDS[side]] = self._hand(square, person, keypoints[HANDS[1 - side]])
+        self._add_hands(keypoints, person, hands)
         found = None if head is None else np.array(head, np.float32)
         score = max(person.score, _CONFIRMED) if face is not None or keypoints[BODY.stop :].any() else person.score
         return replace(person, score=score, keypoints=keypoints if keypoints.any() else None, head=found)
+
+    def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
+        """Give each hand to the nearest wrist, and look for the others. Two arms never end in one hand."""
+        squares = dict(_hand_squares(person, keypoints))
+        # Without joints, the left hand is the one that is further left.
+        wrists = keypoints[WRIST : WRIST + 2, :2] if keypoints[BODY].any() else np.array([[0, 0], [self.grid[1], 0]])
+        distances = np.linalg.norm(np.reshape([hand[0, :2] for hand in hands], (-1, 1, 2)) - wrists, axis=2)
+        for index, side in best_pairs(-(distances**2)):
+            keypoints[HANDS[side]] = hands[index]
+        for side, square in squares.items():
+            if square.side * self.scale >= 2.5 * _HAND_SIZE and not keypoints[HANDS[side]].any():
+                hand, other = self._hand(square), keypoints[HANDS[1 - side]]
+                if hand is not None and other.any() and _is_same(hand, other):
+                    keypoints[WRIST + side, 2] = 0
+                elif hand is not None and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
+                    keypoints[HANDS[side]] = hand
 
     def _enlarged(self, square: Square) -> Square:
         return Square((square.centre + 0.5) * self.scale - 0.5, square.side * self.scale, square.angle)
@@ -155,12 +210,11 @@ class _Finder:
     def _reduced(self, points: Float32Array) -> Float32Array:
         return np.asarray((points + 0.5) / self.scale - 0.5, np.float32)
 
-    def _fits(self, points: Float32Array, person: Detection, room: int = 2) -> bool:
-        """Whether those of the points (n, 2 or more) that are in the frame lie on a mask, or near it."""
-        inside = points[((points[:, :2] >= 0) & (points[:, :2] < self.grid[::-1])).all(1), :2]
-        distance = imaging.distance_transform(np.pad(person.cells == 0, room + 2, constant_values=True))
-        places = (inside - person.box[:2] + room + 2).clip(0, np.array(distance.shape[::-1]) - 1).astype(int)
-        return len(inside) > 0 and bool((distance[places[:, 1], places[:, 0]] <= room).mean() >= _FITTING)
+    def _share_on(self, points: Float32Array, person: Detection, room: int = 2) -> float:
+        """The share of those of the points (n, 2 or more) that are in the frame that lie on a mask, or near it."""
+        inside = points[((points[:, :2] >= 0) & (points[:, :2] < self.grid[::-1])).all(1), :2].astype(int).tolist()
+        near = [person.within((x - room, y - room, x + room + 1, y + room + 1)).any() for x, y in inside]
+        return float(np.mean(near or [0]))
 
     def _refined(
         self, person: Detection, others: Sequence[Detection], pose: Pose, square: Square
@@ -173,7 +227,7 @@ class _Finder:
         finer = cv2.warpAffine(pose.silhouette, matrix, cells.shape[::-1], borderValue=0.5)
         mixed = 0.75 * finer + 0.25 * imaging.smooth(own.astype(np.float32), 1.5) > 0.5
         for other in others:
-            mixed &= own | np.isin(other.within(box), (0, FRINGE))
+            mixed &= own | has_values(other.within(box), (0, FRINGE))
         iou = (mixed & own).sum() / (mixed | own).sum()
         # It refines the outline. It knows neither wide clothes nor close-ups, so it takes nothing from the inside.
         mixed |= imaging.distance_transform(own) > 0.04 * np.sqrt(own.sum())
@@ -197,20 +251,29 @@ class _Finder:
             square = Square(face[:, :2].mean(0), 1.5 * np.ptp(face[:, :2], axis=0).max(), _angle(face[10] - face[152]))
         return self._reduced(face) if confidence > 0.5 else None
 
-    def _hand(self, square: Square, person: Detection, other: Float32Array) -> Float32Array:
-        """The keypoints (21, 4) of the hand in a square; zeros if there is none, or only the other hand."""
+    def _hand(self, square: Square) -> Float32Array | None:
+        """The keypoints (21, 4) of the hand in a square; None if there is none. A poor square is corrected once."""
         first = square
-        for attempt in range(2):
-            hand, confidence = self.estimator.hand(self.image, self._enlarged(square))
-            hand, depth = np.hsplit(self._reduced(hand), [2])
+        for _ in range(2):
+            points, confidence = self.estimator.hand(self.image, self._enlarged(square))
+            hand, depth = np.hsplit(self._reduced(points), [2])
             side = max(2 * float(np.ptp(hand, axis=0).max()), 0.55 * first.side)
             square = Square((hand.min(0) + hand.max(0)) / 2, side, _angle(hand[9] - hand[0]))
-            if not attempt and confidence < 0.02:
+            if not 0.02 < confidence < 0.95:
                 break
-        is_near = np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
-        is_other = other.any() and np.linalg.norm(hand - other[:, :2], axis=1).mean() < 0.1 * side
-        is_found = confidence > 0.6 and is_near and not is_other and self._fits(hand, person, round(0.25 * side))
-        return np.column_stack([hand, np.ones(len(hand), np.float32), depth]) * is_found
+        is_found = confidence > 0.6 and np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
+        return np.column_stack([hand, np.ones(len(hand), np.float32), depth]) if is_found else None
+
+
+def _is_same(hand: Float32Array, other: Float32Array) -> bool:
+    return bool(np.linalg.norm((hand - other)[:, :2], axis=1).mean() < 0.6 * size_of_hand(other))
+
+
+def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[Float32Array]) -> bool:
+    """Whether a body fits the size of its face and hands. In close-ups, the pose network makes up small ones."""
+    reach = reach_of(joints)
+    fits_face = face is None or _REACH[0] < reach / face.radius < _REACH[1]
+    return fits_face and all(size_of_hand(hand) < 0.8 * reach for hand in hands)
 
 
 def _angle(upwards: Float32Array) -> float:
@@ -223,7 +286,7 @@ def _points(mask: Mask, person: Detection) -> Float32Array:
 
 def _pieces(person: Detection, parts: Sequence[int]) -> Iterator[Float32Array]:
     """Yield the cells (n, 2), as x and y, of each connected piece of these parts, the largest first."""
-    numbers = imaging.components(np.isin(person.cells, parts))
+    numbers = imaging.components(has_values(person.cells, parts))
     for index in np.argsort(-np.bincount(numbers.ravel())[1:]):
         yield _points(numbers == index + 1, person)
 
@@ -251,7 +314,7 @@ def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[
         return
     arms = _points(person.cells == _ARM_PART, person)
     # Whoever shows neither head nor torso is a hand, whatever the parts say.
-    is_lone = np.isin(person.cells, [*HEAD, _TORSO_AND_LEGS.start]).sum() < 0.1 * person.silhouette.sum()
+    is_lone = has_values(person.cells, [*HEAD, _TORSO_AND_LEGS.start]).sum() < 0.1 * person.silhouette.sum()
     parts = [_HAND_PART] if (person.cells == _HAND_PART).any() or not is_lone else range(1, FRINGE)
     hands = [*islice(_pieces(person, parts), 2)]
     for side, cells in enumerate(sorted(hands, key=lambda cells: cells[:, 0].mean())):

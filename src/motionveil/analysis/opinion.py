@@ -10,7 +10,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.dinov2 import PersonMaps
-from ..scene.motion import source_points
+from ..scene.motion import on_grid, warped
 from ..scene.scene import FRINGE, HEAD, Box, slices
 
 _HEAD = 0.4  # probability of all parts of a head together from which a cell is labelled as one of them
@@ -28,6 +28,7 @@ class Opinion(NamedTuple):
         parts: The value of the likeliest part, see `Detection.cells`.
         up: (rows, columns, 2), see `PersonMaps`, weighted by the probability of a person.
         is_sharp: 1 where a close look has ruled out even small people, else 0.
+        is_stale: 1 where it comes from other frames that looked different, else 0.
     """
 
     person: Float32Array
@@ -36,34 +37,34 @@ class Opinion(NamedTuple):
     parts: UInt8Array
     up: Float32Array
     is_sharp: UInt8Array
+    is_stale: UInt8Array
 
     @classmethod
     def of(cls, maps: PersonMaps, shape: tuple[int, ...]) -> Opinion:
         """The opinion of one look, on a grid of this shape."""
         is_head = maps.parts[..., np.array(HEAD) - 1].sum(2, keepdims=True) > _HEAD
         parts = (1 + (maps.parts + is_head * np.isin(np.arange(1, FRINGE), HEAD)).argmax(2)).astype(np.uint8)
-        bounds = maps.person, imaging.dilate(maps.person, 1), maps.person
-        fields: Any = (
-            imaging.resize_map(each, shape) for each in (*bounds, parts, maps.up * maps.person[..., None], 0 * parts)
-        )
-        return cls(*fields)
+        person, bound = (imaging.resize_map(each, shape) for each in (maps.person, imaging.dilate(maps.person, 1)))
+        up, nowhere = imaging.resize_map(maps.up * maps.person[..., None], shape), np.zeros(shape[:2], np.uint8)
+        return cls(person, bound, person, imaging.resize_map(parts, shape), up, nowhere, nowhere)
 
     @classmethod
-    def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], unknown: Mask) -> Opinion:
-        """The opinion on a frame, from those on two others with the flow to them. It is open where `unknown`."""
-        one, two = (opinion._sampled(source_points(flow, unknown.shape)) for opinion, flow in sides)
-        is_known = ~imaging.dilate(unknown, 6)
+    def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], other: Mask, new: Mask) -> Opinion:
+        """The opinion on a frame, from those on two others with the flow to them. For the masks, see `Change`."""
+        one, two = (opinion._warped(on_grid(flow, new.shape)) for opinion, flow in sides)
+        is_known = ~imaging.dilate(new, 6)
         return cls(
             np.minimum(one.person, two.person),
             np.where(is_known, np.maximum(one.bound, two.bound), np.float32(1)),
             np.minimum(one.alone, two.alone),
             np.where(one.person >= two.person, one.parts, two.parts),
             (one.up + two.up) * np.float32(0.5),
-            np.maximum(one.is_sharp, two.is_sharp),
+            one.is_sharp | two.is_sharp,
+            (one.is_stale & two.is_stale) | other,
         )
 
-    def _sampled(self, points: Float32Array) -> Opinion:
-        fields: Any = (imaging.sample(each, points, nearest=True) for each in self)
+    def _warped(self, flow: Float32Array) -> Opinion:
+        fields: Any = (warped(each, flow, nearest=True) for each in self)
         return Opinion(*fields)
 
     @property
@@ -95,7 +96,7 @@ class Opinion(NamedTuple):
 
     def turns(self, window: Box | None = None) -> Float32Array:
         """The shares (4,) of the people in a window who are turned clockwise by 0 to 3 quarters."""
-        sine, cosine = (self.up if window is None else self.up[slices(window)])[::2, ::2].reshape(-1, 2).T
+        sine, cosine = (self.up if window is None else self.up[slices(window)])[::3, ::3].reshape(-1, 2).T
         quarters = np.rint(np.arctan2(sine, cosine) / (np.pi / 2)).astype(int) % 4
         masses = np.bincount(quarters, sine**2 + cosine**2, 4)
         masses[0] += _UPRIGHT * len(sine)

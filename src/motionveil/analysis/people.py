@@ -22,6 +22,7 @@ from ..scene.scene import (
     area,
     cropped,
     grid_of,
+    has_values,
     shared_cells,
     slices,
     union,
@@ -30,13 +31,15 @@ from ..scene.scene import (
 )
 from .opinion import Opinion
 
-PATCHES = 448  # of a look of DINOv2 at a whole frame
+PATCHES, _QUICK_PATCHES = 448, 220  # of a thorough look of DINOv2 at a whole frame, and of one in between
+_STALE = 0.02  # share of a place that must look different for DINOv2 to look at it again
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
 _DISPUTED = 0.35  # score from which DINOv2 must look closely before it overrules the segmenter
 _CERTAIN = 0.65  # score from which nothing is added to a silhouette
 _SMALL, _MEDIUM = 0.2, 0.4  # of the short side: people who always get a close look, and the largest who may
 _CROP, _CROP_PATCHES, _CONTEXT = 128, 81, 1.7  # a close look: pixels, patches, and its side relative to the person
+_GLANCE = 160  # short side of a glance at a large place, in pixels
 _SMALLEST, _DETAIL = 40, 1080  # height of people whom the segmenter finds, and its usual short side at full resolution
 _MAX_ZOOM = 2.5  # by which whole frames are enlarged for a network
 _TRUST = 0.85  # weight of DINOv2's veto, for people who span enough of its patches
@@ -93,23 +96,37 @@ class PeopleFinder:
         side = min(self.side, round(_MAX_ZOOM * min(frame.shape[:2])))
         segment = cache(lambda turn: self._segment(frame, whole(grid), turn, side))
         found, seen = self._everybody(segment, opinion, patches) if opinion else ([], np.zeros(grid, bool))
-        has_looked = opinion is None or _is_in_doubt(found, seen, places)
-        if opinion is None or has_looked:
-            opinion = self._opinion(frame, whole(grid), patches)
-            found, _ = self._everybody(segment, opinion, patches)
+        if opinion is None or _is_in_doubt(found, seen, places, opinion.is_stale):
+            for count in dict.fromkeys([patches] if is_thorough else [min(patches, _QUICK_PATCHES), patches]):
+                opinion = self._opinion(frame, whole(grid), count)
+                found, _ = self._everybody(segment, opinion, count)
+                if not _is_lost(found, places, grid):
+                    break
+            assert opinion is not None
             if (second := self._reconsidered(frame, segment(0).boxes, found, opinion)) is not opinion:
-                opinion, found = second, self._everybody(segment, second, patches)[0]
+                opinion, found = second, self._everybody(segment, second, count)[0]
         small = [each for each in found if _is_small(each.box, grid)]
         found, looked = [each for each in found if each not in small], np.zeros((0, 4), np.float32)
         for box in [*(each.box for each in small), *places, *(self._distant(frame) if is_thorough else ())]:
             if box_iou(np.array(box, np.float32), looked).max(initial=0) < 0.4 and not _is_taken(box, found):
                 looked = np.vstack([looked, np.array(box, np.float32)])
-                people, opinion = self._close_look(frame, box, opinion, may_ask=has_looked)
+                people, opinion = self._close_look(frame, box, opinion, may_ask=is_thorough)
                 found = _merged(found, people)
         found = _merged(found, [each for each in small if each.score >= _SURE])
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= _CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
+
+    def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:
+        """Whether the segmenter, looking at these boxes of a frame, takes any of the cells of a mask for a person."""
+        for box in places:
+            window, half = _window_around(box, cells.shape)
+            if window is not None:
+                side = _side_of(window, half) if _is_small(box, cells.shape) else _GLANCE
+                person, inside = self._segment(frame, window, 0, side).person, cells[slices(window)]
+                if (imaging.resize_map(person, inside.shape)[inside] >= self.thresholds[0]).any():
+                    return True
+        return False
 
     def _everybody(
         self, segment: Callable[[int], Segmentation], opinion: Opinion, patches: int
@@ -131,7 +148,7 @@ class PeopleFinder:
             window = _window_around(box, opinion.grid)[0]
             if window and area(box) and not _is_small(box, opinion.grid) and covered[slices(box)].mean() < 0.3:
                 close = self._opinion(frame, window, 2 * _CROP_PATCHES)
-                if ((close.person >= 0.5) & np.isin(close.parts, HEAD))[slices(box, window)].mean() > 0.02:
+                if ((close.person >= 0.5) & has_values(close.parts, HEAD))[slices(box, window)].mean() > 0.02:
                     opinion = opinion.with_close_look(close, window, box)
                     opinion.bound[slices(box)] = 1
         return opinion
@@ -150,7 +167,7 @@ class PeopleFinder:
     def _segment(self, frame: UInt8Array, window: Box, turn: int, side: int) -> Segmentation:
         """Run the segmenter on a window in which people are turned by quarters. Its boxes are not turned back."""
         image = np.ascontiguousarray(np.rot90(_crop(frame, window), turn))
-        boxes, shares, person, parts = self.segmenter(image, _LEAST, side, close_ups=side > _CROP)
+        boxes, shares, person, parts = self.segmenter(image, _LEAST, side, close_ups=side > _GLANCE)
         return Segmentation(boxes, np.rot90(shares, -turn, (1, 2)), np.rot90(person, -turn), np.rot90(parts, -turn))
 
     def _distant(self, frame: UInt8Array) -> list[Box]:
@@ -171,8 +188,7 @@ class PeopleFinder:
         (window, half), inside = _window_around(box, opinion.grid), grown(box, 2, opinion.grid)
         if window is None or inside is None:
             return [], opinion
-        side = round(_CROP * min(window[2] - window[0], window[3] - window[1]) / (2 * half))
-        segmentation = self._segment(frame, window, int(opinion.turns(window).argmax()), side)
+        segmentation = self._segment(frame, window, int(opinion.turns(window).argmax()), _side_of(window, half))
 
         def within(people: Iterable[Detection]) -> list[Detection]:
             return [
@@ -195,20 +211,33 @@ def _window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:
     return grown((x, y, x, y), half, grid), half
 
 
+def _side_of(window: Box, half: int) -> int:
+    """The short side in pixels of a close look at the result of `_window_around`."""
+    return round(_CROP * min(window[2] - window[0], window[3] - window[1]) / (2 * half))
+
+
 def _is_small(box: Box, grid: tuple[int, ...]) -> bool:
     return max(box[2] - box[0], box[3] - box[1]) < _SMALL * min(grid)
 
 
-def _is_in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box]) -> bool:
-    """Whether an opinion from other frames is not enough. Flow can misplace it, so it never has the last word.
+def _is_in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], is_stale: UInt8Array) -> bool:
+    """Whether an opinion from other frames is not enough. Flow can misplace it where the picture has changed.
 
-    It is not if it overrules the segmenter, or if anybody large is found or expected of whom the segmenter is unsure.
+    There, it may neither overrule the segmenter, nor vouch for anybody large of whom the segmenter is unsure.
     """
     grid = seen.shape[0], seen.shape[1]
     certain = np.array([each.box for each in found if each.score >= _CERTAIN], np.float32).reshape(-1, 4)
     large = (box for box in (*places, *(each.box for each in found)) if not _is_small(box, grid))
-    is_overruled = (seen & ~union(found, grid)).mean() > 1 / PATCHES
-    return is_overruled or any(box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1 for box in large)
+    unsure = (grown(box, 0, grid) for box in large if box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1)
+    overruled = seen & ~union(found, grid)
+    is_overruled = overruled.mean() > 1 / PATCHES and is_stale[overruled].mean() > _STALE
+    return is_overruled or any(box and is_stale[slices(box)].mean() > _STALE for box in unsure)
+
+
+def _is_lost(found: Sequence[Detection], places: Sequence[Box], grid: tuple[int, int]) -> bool:
+    """Whether somebody large is expected, and next to nobody is found."""
+    expected = max((area(box) for box in places if not _is_small(box, grid)), default=0)
+    return sum(area(each.box) for each in found) < expected / 2
 
 
 def _crop(frame: UInt8Array, window: Box) -> UInt8Array:
@@ -267,6 +296,8 @@ def _with_unclaimed(
     # DINOv2's outlines are coarse, so that it always sees a rim around what the segmenter has drawn.
     rim = _RIM * (opinion.alone.size / patches) ** 0.5
     seen = free & (opinion.alone >= thresholds[1])
+    if not (seen & (opinion.alone >= _CLEAR)).any():
+        return people
     thick = (imaging.distance_transform(seen) > rim) | (seen & (imaging.distance_transform(free) > 3 * rim))
     pieces = imaging.components(imaging.dilate(thick, 2 * rim) & free & (opinion.alone >= thresholds[0]))
     for number in np.unique(pieces[thick & (opinion.alone >= _CLEAR)]):
@@ -292,7 +323,7 @@ def _extended(person: Detection, more: Detection) -> Detection:
 
 
 def _has_head(person: Detection) -> bool:
-    return bool(np.isin(person.cells, HEAD).sum() > 0.05 * person.silhouette.sum())
+    return bool(has_values(person.cells, HEAD).sum() > 0.05 * person.silhouette.sum())
 
 
 def _is_taken(box: Box, found: Sequence[Detection]) -> bool:

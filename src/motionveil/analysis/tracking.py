@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
-from scipy.optimize import linear_sum_assignment
 
 from .._core.types import Float32Array
 from ..networks.boxes import box_iou
@@ -95,8 +94,7 @@ class Tracker:
                 for column in np.flatnonzero(nearness).tolist():
                     affinities[row, column] = self._affinity(detection, expected[column], float(nearness[column]))
         affinities[affinities < self._tuning.least_affinity] = 0
-        pairs = zip(*linear_sum_assignment(affinities, maximize=True), strict=True)
-        return [(int(row), int(column)) for row, column in pairs if affinities[row, column]]
+        return [pair for pair in best_pairs(affinities) if affinities[pair]]
 
     def _affinity(self, detection: Detection, expected: Detection, nearness: float) -> float:
         """The mean of the IoU of masks and that of buffered boxes, lowered where colours differ."""
@@ -106,6 +104,13 @@ class Tracker:
         mask_iou = shared / (np.count_nonzero(detection.cells) + np.count_nonzero(expected.cells) - shared)
         likeness = similarity(detection.colours, expected.colours)
         return float((mask_iou + nearness) / 2 * likeness**self._tuning.colour_weight)
+
+
+def best_pairs(scores: np.ndarray) -> list[tuple[int, int]]:
+    """The rows and columns of the one-to-one assignment with the highest sum of scores (n, m)."""
+    from scipy.optimize import linear_sum_assignment  # takes a third of a second, which rendering can save
+
+    return [(int(row), int(column)) for row, column in zip(*linear_sum_assignment(scores, maximize=True), strict=True)]
 
 
 def untracked(keyframe: Keyframe) -> Keyframe:

@@ -15,7 +15,7 @@ class Tuning:
     gesture_seconds: float = 0.1  # the same while hands move
     thorough_seconds: float = 0.8  # longest time between looks of DINOv2 and at full resolution
     unexplained_level: int = 28  # difference from both neighbouring keyframes that makes a frame a keyframe
-    unexplained_share: float = 0.02  # share of a frame that, if unexplained, calls for a thorough look
+    unexplained_share: float = 0.02  # share of a frame that, if unexplained, gets a glance as a whole
     large_share: float = 0.01  # share of a frame from which a person who is gone makes it a keyframe
     close_looks: int = 3  # most unexplained places in a frame that get a close look, the largest first
     changed_level: int = 14  # difference by which a place counts as changed

@@ -14,6 +14,7 @@ from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UI
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.figures import TOPS, TROUSERS, Outfit, layers_of
+from ..rendering.heads import Heads
 from ..rendering.layers import lay
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import Head
@@ -46,7 +47,7 @@ class StandIn:
     def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
         """The background with figures in the hidden regions of each clip."""
         plate, outfits, clothes = CleanPlate(), self._outfits(), dict[int, Cloth]()
-        texture = draw_texture(np.random.default_rng(self.seed))
+        texture, heads = draw_texture(np.random.default_rng(self.seed)), Heads()
         for clip in clips:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
@@ -62,20 +63,22 @@ class StandIn:
                 clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each in people}
                 for person in people:
                     clothes[person.number].advance(person, flow)
-                    self._draw(picture, person, outfits[(person.number - 1) % len(outfits)], clothes[person.number])
+                    self._draw(
+                        picture, person, outfits[(person.number - 1) % len(outfits)], clothes[person.number], heads
+                    )
                 pictures.append(imaging.resize_image(picture, frame.shape))
             yield imaging.stack(pictures)
 
-    def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth) -> None:
+    def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads) -> None:
         if person.head is not None and not self.expressions:
             person = person._replace(head=np.array(Head(*person.head[:-2]), np.float32))
         scale = len(picture) / person.grid[0]
-        for layer in layers_of(person, outfit, cloth, scale):
+        for layer in layers_of(person, outfit, cloth, heads, scale):
             lay(picture, scale, layer)
 
     def _outfits(self) -> list[Outfit]:
         generator = np.random.default_rng(self.seed)
-        tops, trousers = (generator.permutation(np.array(each, np.float32)) for each in (TOPS, TROUSERS))
+        tops, trousers = (generator.permutation(np.array(each)).tolist() for each in (TOPS, TROUSERS))
         outfits = [Outfit(top, lower) for lower, top in product(trousers, tops)]
         return outfits[:1] if self.same_colours else outfits
 
@@ -83,11 +86,13 @@ class StandIn:
 class Skeleton(StandIn):
     """Thin lines through joints and fingers in place of figures. They hide build as well."""
 
-    def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth) -> None:
+    def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads) -> None:
         draw_skeleton(picture, len(picture) / person.grid[0], person, outfit.top)
 
 
 def _on_grid(opacity: Float32Array, grid: tuple[int, ...]) -> Mask:
     """The cells that hidden pixels (H, W) have any influence on."""
-    touched = cv2.resize(cv2.compare(opacity, np.zeros(1), cv2.CMP_GT), grid[::-1], interpolation=cv2.INTER_AREA)
-    return imaging.dilate(touched > 0, _RIM)
+    # Enlarged by a cell, every hidden pixel reaches one of the samples.
+    step = -(-len(opacity) // grid[0]) | 1
+    touched = cv2.dilate((opacity > 0).view(np.uint8), np.ones((step, step), np.uint8))
+    return imaging.dilate(imaging.resize_map(touched, grid) > 0, _RIM)

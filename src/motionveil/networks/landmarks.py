@@ -1,4 +1,4 @@
-"""MediaPipe's networks for landmarks: BlazePose, Hands, BlazeFace and Face Mesh."""
+"""MediaPipe's networks for landmarks: BlazePose, BlazePalm, Hands, BlazeFace and Face Mesh."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from scipy.special import expit
 
 from .._core.types import Float32Array, UInt8Array
 from .engine import FileSource, InferenceNetwork, load_network
@@ -50,13 +49,28 @@ class LandmarkEstimator:
         """The body whose hips are in the middle of the square."""
         raw, confidence, silhouette = self._pose(_crop(image, square, 256))
         raw = raw.reshape(-1, 5)[:35]
-        joints = np.column_stack([_placed(raw, square, 256), expit(raw[:, 3])])
-        return Pose(joints, confidence.item(), expit(silhouette[0, ..., 0]))
+        joints = np.column_stack([_placed(raw, square, 256), _sigmoid(raw[:, 3])])
+        return Pose(joints, confidence.item(), _sigmoid(silhouette[0, ..., 0]))
 
     def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
         """The landmarks (21, 3) of a hand as x, y and depth in pixels, and the confidence from 0 to 1."""
         raw, confidence = self._hand(_crop(image, square, 224))
         return _placed(raw.reshape(-1, 3), square, 224), confidence.item()
+
+    def palms(self, image: UInt8Array, square: Square) -> list[Square]:
+        """The squares for `hand` of the hands that are at least about a tenth as large as a square."""
+        logits, boxes = sorted(self._palms(_crop(image, square, 192)), key=np.size)
+        logits, found = logits.ravel(), list[Square]()
+        for index in sorted(np.flatnonzero(logits > -0.5), key=lambda index: -logits[index]):
+            # There are two anchors in each cell of 8 pixels, then six in each of 16.
+            cell, stride = (index // 2, 8) if index < 2 * 24**2 else ((index - 2 * 24**2) // 6, 16)
+            centre, size, wrist, _, knuckle = boxes[0, index, :10].reshape(5, 2)
+            x, y = upwards = (knuckle - wrist) / (np.linalg.norm(knuckle - wrist) + 1e-6)
+            centre = centre + stride * (np.array(divmod(cell, 192 // stride))[::-1] + 0.5) + size[1] / 2 * upwards
+            centre, side = square.matrix(192) @ [*(centre - 0.5), 1], 2.6 * float(size.max()) * square.side / 192
+            if all(np.linalg.norm(centre - other.centre) > other.side / 4 for other in found):
+                found.append(Square(centre, side, square.angle + float(np.arctan2(x, -y))))
+        return found
 
     def faces(self, image: UInt8Array, square: Square) -> list[Square]:
         """The squares for `face` of the faces that are at least a twentieth as large as a square."""
@@ -73,7 +87,7 @@ class LandmarkEstimator:
     def face(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
         """The landmarks (468, 3) of a face as x, y and depth in pixels, and the confidence from 0 to 1."""
         logit, raw = sorted(self._face(_crop(image, square, 192)), key=np.size)
-        return _placed(raw.reshape(-1, 3), square, 192), float(expit(logit.item()))
+        return _placed(raw.reshape(-1, 3), square, 192), _sigmoid(logit).item()
 
     @cached_property
     def _pose(self) -> InferenceNetwork:
@@ -83,6 +97,10 @@ class LandmarkEstimator:
     @cached_property
     def _hand(self) -> InferenceNetwork:
         return load_network(FileSource.read(ASSETS / "hand_landmark_full.tflite", ("Identity", "Identity_1")))
+
+    @cached_property
+    def _palms(self) -> InferenceNetwork:
+        return load_network(ASSETS / "palm_detection_full.tflite")
 
     @cached_property
     def _faces(self) -> InferenceNetwork:
@@ -96,6 +114,10 @@ class LandmarkEstimator:
 def _crop(image: UInt8Array, square: Square, size: int) -> Float32Array:
     crop = cv2.warpAffine(image, square.matrix(size), (size, size), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
     return crop[None].astype(np.float32) / np.float32(255)
+
+
+def _sigmoid(logits: Float32Array) -> Float32Array:
+    return np.asarray(0.5 + 0.5 * np.tanh(0.5 * logits), np.float32)
 
 
 def _placed(points: Float32Array, square: Square, size: int) -> Float32Array:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import reduce
 
 import cv2
 import numpy as np
@@ -10,13 +11,13 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import camera_motion
-from ..scene.scene import FRINGE, Keyframe
+from ..scene.scene import FRINGE, Keyframe, union
 from .cover import cells_of
 
 _SIDE = 720  # the largest short side of a plate, in pixels
 _GREY = 115.0  # of frames that are covered completely
 _SAME, _OTHER = 8.0, 20.0  # differences around the cover up to which a plate is trusted, and from which it is not
-_AHEAD = 30.0  # seconds for which the future is searched
+_AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
 
 
 def canvas_of(frame: Picture) -> UInt8Array:
@@ -27,7 +28,11 @@ def canvas_of(frame: Picture) -> UInt8Array:
 
 def camera_matrix(flow: Float32Array | None, hidden: Mask, size: tuple[int, ...]) -> Float32Array | None:
     """The map (3, 3) from the background of a picture of this size to the previous frame; None if it stands still."""
-    motion = None if flow is None else camera_motion(flow, hidden.astype(np.float32))
+    motion = (
+        None
+        if flow is None
+        else camera_motion(flow, imaging.resize_map(hidden.view(np.uint8), flow.shape).astype(np.float32))
+    )
     if motion is None:
         return None
     corners = np.array([[0, 0], [motion.shape[1] - 1, 0], [0, motion.shape[0] - 1]])
@@ -65,17 +70,18 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             time, frame = next(frames, (np.inf, None))
         if frame is None:
             break
-        hidden = cells_of(
-            keyframe.detections, keyframe.grid, range(1, FRINGE + 1), 2.5 * margin * min(keyframe.grid) + 3
-        )
+        if plate is not None and keyframe.flows is not None:
+            step = camera_matrix(keyframe.flows.sum(0), union(keyframe.detections, keyframe.grid), plate.shape)
+            matrix = matrix if step is None else matrix @ step
+            if time - last < _STEP:
+                continue
+        room = 2.5 * margin * min(keyframe.grid) + 3
+        hidden = cells_of(keyframe.detections, keyframe.grid, range(1, FRINGE + 1), room)
         if plate is None or keyframe.flows is None:
             image = canvas_of(frame)
             plate = _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
             start, last, matrix, is_open = time, time, np.eye(3), True
-            continue
-        step = camera_matrix(keyframe.flows.sum(0), hidden, plate.shape)
-        matrix = matrix if step is None else matrix @ step
-        if time - last >= 0.3:
+        else:
             later = _warped(_seen(canvas_of(frame), hidden, np.zeros_like(plate)), np.linalg.pinv(matrix))
             cv2.copyTo(later, (plate[..., 3] < later[..., 3]).view(np.uint8), plate)
             last = time if plate[::4, ::4, 3].min() < 255 else np.inf
@@ -114,30 +120,40 @@ def fill(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
 
     A plate fits where it agrees with the image around the cover. It does not behind a car that has moved, for instance.
     """
-    covered = imaging.resize_map(hidden * np.uint8(255), (image.shape[0], image.shape[1]))
-    step = max(1, round(2 * len(image) / len(hidden)))
-    box, filled = imaging.box_of(covered > 0, 5 * step), image.copy()
-    size = max(1, covered[box].shape[0] // step), max(1, covered[box].shape[1] // step)
-    now, then = (imaging.resize_image(each[box], size).astype(np.float32) for each in (image, plate))
-    is_hidden = imaging.dilate(imaging.resize_image(covered[box], size) > 0, 1)
-    known = ~imaging.dilate(then[..., 3] < 254, 1)
-    rim = imaging.dilate(is_hidden, 3) & ~is_hidden & known
-    difference = now - then[..., :3]
-    around = inpainted(np.dstack([difference, np.abs(difference).max(2)])[::2, ::2], rim[::2, ::2], _OTHER)
-    around = imaging.resize_map(around, size)
-    trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
-    trust = np.minimum(trust, imaging.smooth(trust, 1.5))
-    offset = around[..., :3].clip(-_SAME, _SAME)
-    smooth = inpainted(
-        np.where(is_hidden[..., None], then[..., :3] + offset, now), np.maximum(trust, ~is_hidden), _GREY
-    )
-    # The plate adds its detail to the smooth fill as far as it is trusted.
-    large = covered[box].shape[0], covered[box].shape[1]
-    rest = imaging.resize_image(cv2.convertScaleAbs((smooth - trust[..., None] * (smooth - offset)).clip(0)), large)
-    shares = imaging.resize_image(cv2.convertScaleAbs(cv2.merge([trust] * 3), alpha=255), large)
-    detail = cv2.multiply(cv2.cvtColor(plate[box], cv2.COLOR_RGBA2RGB), shares, scale=1 / 255)
-    filled[box] = cv2.copyTo(cv2.add(rest, detail), covered[box], image[box].copy())
+    filled, step = image.copy(), 2 ** int(np.clip(np.log2(min(image.shape[:2]) / 75), 1, 3))
+    covered = cv2.resize(hidden.view(np.uint8), image.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT)
+    for box in _boxes(covered, 4 * step):
+        cv2.copyTo(_filling(image[box], covered[box], plate[box], step), covered[box], filled[box])
     return filled
+
+
+def _boxes(mask: UInt8Array, room: int) -> Iterator[tuple[slice, slice]]:
+    """Yield boxes with room around the groups of columns in which a mask (H, W) is not 0."""
+    columns = np.flatnonzero(cv2.reduce(mask, 0, cv2.REDUCE_MAX))
+    for group in np.split(columns, 1 + np.flatnonzero(np.diff(columns) > len(mask) // 3)) if len(columns) else ():
+        across = slice(max(0, group[0] - room), group[-1] + 1 + room)
+        yield imaging.box_of(mask[:, across], room)[0], across
+
+
+def _filling(image: UInt8Array, covered: UInt8Array, plate: UInt8Array, step: int) -> UInt8Array:
+    """See `fill`. All but the detail of the plate is computed for squares of `step` pixels."""
+    size = max(1, image.shape[0] // step), max(1, image.shape[1] // step)
+    now, then = imaging.resize_image(image, size).astype(np.float32), imaging.resize_image(plate, size)
+    is_hidden = imaging.dilate(imaging.resize_image(covered * np.uint8(255), size) > 0, 1)
+    known, before = ~imaging.dilate(then[..., 3] < 254, 1), cv2.cvtColor(then, cv2.COLOR_RGBA2RGB).astype(np.float32)
+    difference, rim = now - before, imaging.dilate(is_hidden, 2) & ~is_hidden & known
+    largest = reduce(cv2.max, cv2.split(np.abs(difference)))
+    around = imaging.resize_map(inpainted(cv2.merge([difference, largest])[::2, ::2], rim[::2, ::2], _OTHER), size)
+    trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
+    trust, offset = np.minimum(trust, imaging.smooth(trust, 1.0)), around[..., :3].clip(-_SAME, _SAME)
+    values, shares = cv2.copyTo(before + offset, is_hidden.view(np.uint8), now), cv2.merge([trust] * 3)
+    smooth = inpainted(values, np.maximum(trust, ~is_hidden), _GREY)
+    # The plate adds its detail to the smooth fill as far as it is trusted.
+    rest = imaging.resize_image(cv2.convertScaleAbs(np.maximum(smooth - shares * (smooth - offset), 0)), image.shape)
+    if not trust[is_hidden].any():
+        return rest
+    weights = imaging.resize_image(cv2.convertScaleAbs(shares, alpha=255), image.shape)
+    return np.asarray(cv2.add(rest, cv2.multiply(cv2.cvtColor(plate, cv2.COLOR_RGBA2RGB), weights, scale=1 / 255)))
 
 
 def inpainted(values: Float32Array, weights: Float32Array | Mask, default: float) -> Float32Array:

@@ -2,37 +2,43 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import cv2
 import numpy as np
 
-from .._core.types import Float32Array, Silhouette
+from .. import imaging
+from .._core.types import Float32Array, Silhouette, UInt8Array
 from ..scene.motion import warped
-from .layers import Window, blurred
+from .layers import Window, blurred, lit, slopes
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
 
 
-def draw_texture(generator: np.random.Generator) -> Float32Array:
-    """A periodic texture (n, n, 2): the height of folds relative to a person's size, and the grain's brightness."""
+def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
+    """The brightness of lit cloth, 128 on average: three periods a side, at four resolutions from the highest."""
     y, x = np.meshgrid(*[np.fft.fftfreq(_SIDE) * _SIDE / 2] * 2, indexing="ij")
 
     def noise(across: float, along: float, shear: float = 0.0) -> Float32Array:
         spectrum = np.exp(-((across * x) ** 2) - (along * (y + shear * x)) ** 2)
         values = np.fft.ifft2(np.fft.fft2(generator.standard_normal(x.shape)) * spectrum).real
-        return np.asarray(values / values.std(), np.float32)
+        return np.tile(np.asarray(values / values.std(), np.float32), (3, 3))
 
-    folds = (
-        np.abs(noise(0.2, 1.1, 0.15)) + 0.45 * np.abs(noise(0.7, 0.22, -0.4)) + 0.15 * np.abs(noise(0.07, 0.3, -0.3))
-    )
-    return np.dstack([0.024 * folds, 0.05 * noise(0.025, 0.025)]).astype(np.float32)
+    folds = abs(noise(0.2, 1.1, 0.15)) + 0.45 * abs(noise(0.7, 0.22, -0.4)) + 0.15 * abs(noise(0.07, 0.3, -0.3))
+    dx, dy = slopes(0.012 * _SIDE * folds)
+    light = lit(-dx, -dy, 1.0) + 0.05 * noise(0.025, 0.025)
+    levels = [cv2.convertScaleAbs(light, alpha=128 / float(light.mean()))]
+    for _ in range(3):
+        levels.append(cv2.pyrDown(levels[-1]))
+    return levels
 
 
 class Cloth:
     """Where a texture lies on one person. Call `advance` once per frame."""
 
-    def __init__(self, texture: Float32Array, person: Silhouette) -> None:
-        self.texture, self._grid, self._size = texture, person.grid, 0.0
+    def __init__(self, texture: Sequence[UInt8Array], person: Silhouette) -> None:
+        self._texture, self._grid, self._size = texture, person.grid, 0.0
         self._offsets = np.zeros((1, 1, 2), np.float32)  # from each place to that in the texture, in cells
 
     def advance(self, person: Silhouette, flow: Float32Array | None) -> None:
@@ -41,21 +47,23 @@ class Cloth:
         self._size = self._size if 0.4 * size < self._size < 2.5 * size else size
         if flow is None:
             return
-        scale = np.array([flow.shape[1] / columns, flow.shape[0] / rows], np.float32)
-        offsets = warped(cv2.resize(self._offsets, flow.shape[1::-1]), flow) + flow / scale
-        matrix = np.column_stack([np.diag(scale), scale * person.box[:2]])
+        x, y = flow.shape[1] / columns, flow.shape[0] / rows
+        offsets = warped(cv2.resize(self._offsets, flow.shape[1::-1]), flow) + cv2.multiply(flow, (1 / x, 1 / y, 0, 0))
+        matrix = np.array([[x, 0, x * person.box[0]], [0, y, y * person.box[1]]])
         weights = cv2.warpAffine(person.shares, matrix, flow.shape[1::-1])
-        mean = np.tensordot(weights, offsets, 2) / weights.sum() if weights.any() else offsets.mean((0, 1))
-        self._offsets = mean + (1 - _STIFFNESS) * blurred((offsets - mean) * weights[..., None], 0.7)
+        mean = cv2.mean(offsets, (weights > 0.5).view(np.uint8) if weights.max() > 0.5 else None)
+        distortion = cv2.subtract(offsets, mean) * cv2.merge([(1 - _STIFFNESS) * weights] * 2)
+        self._offsets = cv2.add(blurred(distortion, 0.7), mean)
 
-    def sample(self, window: Window) -> tuple[Float32Array, Float32Array]:
-        """The height of the folds in pixels of a window, and the grain's brightness around 0."""
-        scale = np.divide(self._offsets.shape[1::-1], self._grid[::-1])
-        matrix = np.column_stack([np.diag(scale / window.scale), scale * (window.origin + 0.5) - 0.5])
+    def sample(self, window: Window) -> UInt8Array:
+        """The brightness (h, w) in a window, 128 on average."""
+        level = int(np.clip(np.log2(_SIDE / 2 / self._size / window.scale), 0, len(self._texture) - 1))
+        period, (x, y) = _SIDE >> level, np.divide(self._offsets.shape[1::-1], self._grid[::-1])
+        origin, density = window.origin + 0.5 + 0.5j, period / 2 / self._size
+        matrix = np.array([[x / window.scale, 0, x * origin.real - 0.5], [0, y / window.scale, y * origin.imag - 0.5]])
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-        offsets = cv2.warpAffine(self._offsets, matrix, window.shape[::-1], None, flags, cv2.BORDER_REPLICATE)
-        density, (x, y) = np.float32(_SIDE / 2 / self._size), window.offsets(np.zeros(2, np.float32))
-        x, y = (offsets[..., 0] + x) * density, (offsets[..., 1] + y) * density
-        x, y = x - x[0, 0] // _SIDE * _SIDE, y - y[0, 0] // _SIDE * _SIDE
-        folds, grain = cv2.split(cv2.remap(self.texture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP))
-        return np.asarray(folds * (self._size * window.scale), np.float32), np.asarray(grain, np.float32)
+        points = cv2.warpAffine(self._offsets * density, matrix, window.shape[::-1], None, flags, cv2.BORDER_REPLICATE)
+        points += imaging.pixel_grid(*window.shape) * (density / window.scale)
+        first, start = points[0, 0].astype(float), density * np.array([origin.real, origin.imag])
+        points = cv2.add(points, (*((first + start) % period - first), 0, 0))
+        return np.asarray(cv2.remap(self._texture[level], points, None, cv2.INTER_LINEAR, None, cv2.BORDER_WRAP))

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
+from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
 from ..scene.keypoints import ELBOW, FINGERS, HANDS, INDEX, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, PERSON, Detection, slices
+from ..scene.scene import HEAD, PERSON, Detection, has_values, slices
 
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
@@ -20,17 +22,17 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
 
     margin: in cells. If it is above 0, heads get a margin in proportion to their size, where that is more.
     """
-    covered, is_chosen = np.zeros(grid, bool), np.isin(np.arange(FRINGE + 1), list(parts))
-    is_head = is_chosen & np.isin(np.arange(FRINGE + 1), HEAD)
+    covered, heads = np.zeros(grid, bool), np.zeros(grid, bool)
     for view in views:
-        has_head = margin > 0 and view.label == PERSON
-        head_margin = _HEAD_MARGIN * float(np.sqrt(is_head[view.cells].sum())) if has_head else 0.0
-        if (box := grown(view.box, int(max(margin, head_margin)) + 1, grid)) is not None:
-            cells = view.within(box)
-            covered[slices(box)] |= _dilated(is_chosen[cells], margin)
-            if head_margin > margin:
-                covered[slices(box)] |= _dilated(is_head[cells], head_margin)
-    return covered
+        if (box := grown(view.box, 0, grid)) is None:
+            continue
+        covered[slices(box)] |= has_values(view.within(box), parts)
+        if margin and view.label == PERSON and view.cells.size > (margin / _HEAD_MARGIN) ** 2:
+            head = replace(view, cells=has_values(view.cells, {*parts} & {*HEAD}).view(np.uint8))
+            if (head_margin := _HEAD_MARGIN * cv2.countNonZero(head.cells) ** 0.5) > margin:
+                box = grown(view.box, int(head_margin) + 1, grid) or box
+                heads[slices(box)] |= _dilated(head.within(box).view(bool), head_margin)
+    return _dilated(covered, margin) | heads
 
 
 def cover_landmarks(covered: Mask, person: Silhouette) -> None:
@@ -53,7 +55,10 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
 
 
 def _dilated(mask: Mask, radius: float) -> Mask:
-    return np.asarray(cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 3) <= radius) if radius else mask
+    """Grow a mask in place."""
+    if radius and (inside := mask[imaging.box_of(mask, int(radius) + 1)]).size:
+        inside[:] = cv2.distanceTransform((~inside).view(np.uint8), cv2.DIST_L2, 3) <= radius
+    return mask
 
 
 def at_full_size(mask: Mask, size: tuple[int, int]) -> Float32Array:
@@ -61,4 +66,5 @@ def at_full_size(mask: Mask, size: tuple[int, int]) -> Float32Array:
     if mask.shape == size:
         return mask.astype(np.float32)
     smooth: UInt8Array = cv2.blur(mask * np.uint8(255), (3, 3))
-    return np.asarray(cv2.resize(np.maximum(smooth, mask * np.uint8(160)), size[::-1]) > 80, np.float32)
+    large = cv2.resize(np.maximum(smooth, mask * np.uint8(160)), size[::-1])
+    return np.asarray(cv2.threshold(large, 80, 1, cv2.THRESH_BINARY, large)[1], np.float32)

@@ -5,14 +5,13 @@ Over it go one clean head, and arms and hands where they were seen.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Silhouette
+from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -33,12 +32,11 @@ from ..scene.keypoints import (
     Head,
     reach_of,
     size_of_hand,
-    unit,
 )
-from ..scene.scene import FRINGE, HEAD
+from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth
-from .heads import SKIN, ears_of, head_layer, head_of
-from .layers import Bone, Layer, Window, blurred, capsules, depth_of, inflated, lit, slopes, tinted
+from .heads import SKIN, Heads, head_of
+from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
 
 # Colours are muted, as networks take bright figures for toys.
 TOPS = (
@@ -53,209 +51,245 @@ TOPS = (
 TROUSERS = ((62, 76, 104), (62, 62, 68), (72, 82, 96))
 _SHOES = (48, 44, 44)
 _HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
-_DETAIL = 208  # pixels along the longer side at which a body is shaded, at most
+_DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
+_LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 
 
 class Outfit(NamedTuple):
-    """The colours of a figure's clothes, each (3,) float32 RGB from 0 to 255."""
+    """The colours of a figure's clothes."""
 
-    top: Float32Array
-    trousers: Float32Array
+    top: Colour
+    trousers: Colour
 
 
-class _Arm(NamedTuple):
-    """joints: (4, 3), shoulder, elbow, wrist and knuckles. hand: (21, 3). Opacities are 0 for what was not seen."""
+class _Side(NamedTuple):
+    """The limbs on one side.
 
-    joints: Float32Array
-    thumb: Float32Array
+    Attributes:
+        arm: Shoulder, elbow, wrist and knuckles.
+        thumb: Its tip.
+        opacity: Of the arm; 0 if it was not seen.
+        hand: Its keypoints (21, 4); None if it was not seen.
+        leg: Hip, knee, ankle, heel and toe.
+        seen: How many of them were seen, from the hip.
+    """
+
+    arm: list[complex]
+    thumb: complex
     opacity: float
-    hand: Float32Array
-    hand_opacity: float
+    hand: Float32Array | None
+    leg: list[complex]
+    seen: int
 
 
-def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, scale: float) -> Iterator[Layer]:
+class _Pose(NamedTuple):
+    """sides: the farther first; none without joints. reach: see `reach_of`."""
+
+    sides: list[_Side]
+    reach: float
+    head: Head | None
+
+    @property
+    def spine(self) -> tuple[complex, complex]:
+        """The middle of the shoulders, and that of the hips."""
+        return sum(each.arm[0] for each in self.sides) / 2, sum(each.leg[0] for each in self.sides) / 2
+
+    def stroke(self, points: Sequence[complex], radii: Sequence[float], value: Colour | float = 255) -> Stroke:
+        """A stroke whose radii are given in lengths of an upper arm."""
+        return Stroke(points, [self.reach * each for each in radii], value)
+
+
+def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads, scale: float) -> Iterator[Layer]:
     """Draw a figure from back to front, for a picture with `scale` pixels per cell."""
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
-    arms = sorted((_arm(keypoints, side) for side in (0, 1)), key=lambda arm: -arm.joints[2, 2])
-    head, reach, skin = head_of(person), reach_of(keypoints), np.array(SKIN, np.float32)
-    body = _body(person, keypoints, arms, head, outfit, cloth, scale)
-    yield from filter(None, [body and head and _neck(head, body, scale), body])
-    if head is not None and person.head is not None:
-        yield capsules(ears_of(head), np.float32(0.9) * skin, scale, 96)
+    order = sorted((0, 1), key=lambda side: -keypoints[[WRIST + side, KNEE + side], 3].sum())
+    sides, head, reach = [_side(keypoints, side) for side in order], head_of(person), reach_of(keypoints)
+    pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head)
+    yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)
     if head is not None:
-        yield head_layer(head, scale, cloth.texture, has_face=person.head is not None)
-    for arm in arms:
-        shoulder, elbow, wrist, knuckles = arm.joints
-        if arm.opacity:
-            sleeve = capsules([(shoulder, elbow, 0.2 * reach, 0.175 * reach)], outfit.top, scale, 64)
-            folds, grain = cloth.sample(sleeve.window)
-            fade = (np.hypot(*sleeve.window.offsets(shoulder)) / (0.6 * reach) - 0.4).clip(0, 1)
-            dx, dy = slopes(folds)
-            light = lit(-dx, -dy, 1.0) + grain
-            yield sleeve._replace(colours=tinted(sleeve.colours, light), opacity=fade * np.float32(arm.opacity))
-            bones: list[Bone] = [(elbow, wrist, 0.15 * reach, 0.095 * reach)]
-            if arm.hand_opacity < 1:
-                bones += [
-                    (wrist, knuckles, 0.095 * reach, 0.11 * reach),
-                    (wrist, arm.thumb, 0.08 * reach, 0.05 * reach),
-                ]
-            yield capsules(bones, skin, scale, 96)._replace(opacity=arm.opacity)
-        if arm.hand_opacity:
-            yield capsules(_bones_of(arm.hand), 1.04 * skin, scale, 96)._replace(opacity=arm.hand_opacity)
+        yield heads.layer(head, scale, has_face=person.head is not None)
+    for side in sides:
+        _, elbow, wrist, knuckles = side.arm
+        forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
+        if side.hand is not None:
+            groups = _hand(side.hand, forearm if side.opacity else _forearm(side.hand, person))
+            yield limbs(groups, SKIN, scale, (48, 192))
+        elif side.opacity:
+            mitten = pose.stroke([wrist, knuckles], (0.095, 0.11)), pose.stroke([wrist, side.thumb], (0.08, 0.05))
+            yield limbs([[forearm, *mitten]], SKIN, scale, (24, 72))._replace(opacity=side.opacity)
 
 
-def _opacity(confidence: float) -> float:
-    """Limbs fade, so that none appears at once."""
-    return float(np.interp(confidence, (VISIBLE - 0.1, VISIBLE + 0.15), (0, 1)))
+def _points(keypoints: Float32Array) -> list[complex]:
+    return [complex(x, y) for x, y in keypoints[:, :2].tolist()]
 
 
-def _arm(keypoints: Float32Array, side: int) -> _Arm:
-    points, seen, hand = keypoints[:, [0, 1, 3]], keypoints[:, 2], HANDS[side]
-    knuckles, found = points[[PINKY + side, INDEX + side]].mean(0), _opacity(seen[hand.start])
-    joints = np.vstack([points[[SHOULDER + side, ELBOW + side, WRIST + side]], knuckles])
-    shift = found * (points[hand.start, :2] - joints[2, :2])
-    joints[2:, :2] += shift
-    thumb = points[THUMB + side] + np.append(shift, 0)
-    opacity = max(_opacity(seen[WRIST + side]), found * bool(seen[BODY].any()))
-    return _Arm(joints, thumb, opacity, points[hand], found)
+def _side(keypoints: Float32Array, side: int) -> _Side:
+    at, seen, hand = _points(keypoints[BODY][side::2]), keypoints[BODY][side::2, 2].tolist(), keypoints[HANDS[side]]
+    has_hand = bool(hand[0, 2] >= VISIBLE)
+    wrist, joints = complex(*hand[0, :2]) if has_hand else at[WRIST // 2], (HIP, KNEE, ANKLE, HEEL, TOE)
+    arm = [at[SHOULDER // 2], at[ELBOW // 2], wrist, (at[PINKY // 2] + at[INDEX // 2]) / 2]
+    # Arms fade, so that none appears at once.
+    opacity = float(any(seen)) if has_hand else min(max(4 * (seen[WRIST // 2] - VISIBLE + 0.1), 0.0), 1.0)
+    count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
+    return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, [at[each // 2] for each in joints], count)
 
 
-def _bones_of(hand: Float32Array) -> list[Bone]:
-    width = 0.115 * size_of_hand(hand)
-    radii = width * np.array([1.9, 1.15, 1.0, 0.92, 0.8])
-    fingers = [
-        (hand[a], hand[b], radii[n], radii[n + 1]) for each in FINGERS for n, (a, b) in enumerate(pairwise(each))
-    ]
-    return [*fingers, (hand[2], hand[5], width, width), (hand[1], hand[9], 1.6 * width, 1.3 * width)]
+def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
+    """The part of a forearm in line with a hand, as far as the silhouette or the picture goes."""
+    size, wrist = size_of_hand(hand), complex(*hand[0, :2])
+    end, step = wrist, 0.1 * size * direction(wrist - complex(*hand[9, :2]))
+    for _ in range(14):
+        column, row = int(end.real) - person.box[0], int(end.imag) - person.box[1]
+        is_in_box = 0 <= row < person.shares.shape[0] and 0 <= column < person.shares.shape[1]
+        is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
+        end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
+    return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
+
+
+def _hand(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
+    """The palm with its forearm, and each finger, from back to front."""
+    at, width, depths = _points(hand), 0.118 * size_of_hand(hand), hand[:, 3].tolist()
+    palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
+    palm.append(Stroke([at[0], at[1], at[2], (at[2] + at[5]) / 2], [1.9 * width, 1.8 * width, 1.3 * width, width]))
+    groups = [(depths[9] + width, [forearm, *palm])]
+    for finger in FINGERS:
+        joints = finger[1 + (finger[1] == 1) :]
+        radii = [width * each for each in (1.2, 1.05, 0.95, 0.85)[: len(joints)]]
+        groups.append(((depths[finger[2]] + depths[finger[3]]) / 2, [Stroke([at[each] for each in joints], radii)]))
+    return [group for _, group in sorted(groups, key=lambda each: -each[0])]
 
 
 def _body(
-    person: Silhouette,
-    keypoints: Float32Array,
-    arms: Sequence[_Arm],
-    head: Head | None,
-    outfit: Outfit,
-    cloth: Cloth,
-    scale: float,
-) -> Layer | None:
-    """The silhouette without what is drawn over it; None if nothing is left."""
-    corners = np.reshape(person.box, (2, 2)).astype(np.float32) - np.array([[0], [1]], np.float32)
-    window = Window.around(corners, 0.5, scale, _DETAIL)
-    size = float(np.sqrt(person.shares.sum())) * window.scale
-    shape, legs, shoes, skin = _shape(person, keypoints, arms, head, window, size)
-    if not (shape > 0.5).any():
-        return None
-    colours, known = np.empty((*window.shape, 3), np.float32), blurred(shape, 0.02 * size) + np.float32(1e-3)
-    colours[:] = outfit.top
-    for share, colour in ((legs, outfit.trousers), (shoes, _SHOES), (skin, SKIN)):
-        if share.any():
-            alpha = (depth_of(blurred(share * shape, 0.02 * size) / known) + 0.5).clip(0, 1)
-            colours = cv2.blendLinear(
-                np.broadcast_to(np.array(colour, np.float32), colours.shape).copy(), colours, alpha, 1 - alpha
-            )
-    depth, (folds, grain) = depth_of(shape), cloth.sample(window)
-    dx, dy = slopes(inflated((depth + 0.5).clip(0, 1)) + folds * (1 - skin))
-    light = (lit(-dx, -dy, 1.0) + grain * (1 - skin)) * (
-        1 - 0.35 * blurred(_shadows(window, keypoints, arms, head), 0.02 * size)
-    )
-    return Layer(window, tinted(colours, light), depth)
+    person: Silhouette, pose: _Pose, hands: Sequence[Float32Array], outfit: Outfit, cloth: Cloth, scale: float
+) -> Layer:
+    """The silhouette without what is drawn over it."""
+    corner = complex(*person.box[:2])
+    window = Window.around([corner, complex(*person.box[2:]) - 1 - 1j], 0.5, scale, _DETAIL)
+    shift, size = (corner - window.origin) * window.scale, float(np.sqrt(person.shares.sum())) * window.scale
+    matrix = np.array([[window.scale, 0, shift.real], [0, window.scale, shift.imag]])
+
+    def part(values: Iterable[int]) -> UInt8Array:
+        shares = cv2.convertScaleAbs(person.shares * has_values(person.parts, values), alpha=255)
+        return np.asarray(cv2.warpAffine(shares, matrix, window.shape[::-1], borderMode=cv2.BORDER_REPLICATE))
+
+    whole, colours = part(range(1, FRINGE)), cv2.merge([np.full(window.shape, each, np.uint8) for each in outfit.top])
+    shape, skin = whole.copy(), np.zeros_like(whole)
+    if pose.head is not None:
+        centre, down = complex(*pose.head[:2]), direction(complex(*pose.head[3:5])) * pose.head.radius
+        above = np.zeros_like(whole)
+        window.fill(above, centre + down * np.array([1.2 - 2.6j, 1.2 + 2.6j, -3 + 2j, -3 - 2j]), 255)
+        shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
+    if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
+        window.fill(colours, _below_waist(part([_LEG]), whole, window), outfit.trousers)
+    if pose.sides:
+        shape = _fitted(shape, pose, window)
+        _dress(colours, pose, outfit, window)
+    elif (of_hands := part([_HAND])).sum() > 0.2 * whole.sum():  # lesser patches come and go
+        skin = blurred(of_hands, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)
+        fingers = (
+            Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
+        )
+        skin = skin * np.uint8(255)
+        shape = cv2.subtract(shape, cv2.min(window.mask(fingers), skin))
+    sigma = max(0.6, (0.012 if pose.sides else 0.022) * size)
+    shape = _without_crumbs(blurred(shape, sigma), 0.04 * size**2)
+    if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
+        shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
+    light = _light(shape, pose, window)
+    light = cv2.multiply(light, cv2.copyTo(np.full_like(light, 128), skin >> 7, cloth.sample(window)), scale=1 / 128)
+    colours[skin > 127] = SKIN
+    pixels = cv2.multiply(cv2.GaussianBlur(colours, (3, 3), 0), cv2.merge([light] * 3), scale=1 / 200)
+    return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
 
 
-def _shape(
-    person: Silhouette, keypoints: Float32Array, arms: Sequence[_Arm], head: Head | None, window: Window, size: float
-) -> tuple[Float32Array, Float32Array, Float32Array, Float32Array]:
-    """Maps from 0 to 1 in a window: of body, trousers, shoes and skin. size: of the person, in pixels."""
-    matrix = np.column_stack([np.eye(2) * window.scale, window.pixels(np.array(person.box, np.float32))])
-
-    def part(values: Sequence[int]) -> Float32Array:
-        shares = person.shares * np.isin(person.parts, values)
-        return cv2.warpAffine(shares, matrix, window.shape[::-1], borderMode=cv2.BORDER_REPLICATE)
-
-    whole, has_joints, reach = part(range(FRINGE)), keypoints[BODY, 2].max() >= VISIBLE, reach_of(keypoints)
-    shape, legs, shoes, skin = whole.copy(), 0 * whole, 0 * whole, 0 * whole if has_joints else part([_HAND])
-    skin *= bool(skin.sum() > 0.2 * whole.sum())  # lesser patches come and go
-    if head is not None:
-        x, y = window.offsets(np.array(head[:2], np.float32))
-        above = (2 * (1.45 - (x * head.down_x + y * head.down_y) / head.radius)).clip(0, 1)
-        shape -= part(HEAD) * above * (x * x + y * y < (3 * head.radius) ** 2)
-    if has_joints:
-        envelope, legs, shoes = _regions(keypoints, window)
-        # Between keyframes, the two views of a fast leg do not overlap.
-        chains = (keypoints[np.add([HIP, KNEE, ANKLE, TOE], side)] for side in (0, 1))
-        bones = window.stroke([each for each in chains if each[:3, 2].min() >= VISIBLE], 0.17 * reach)
-        shape = np.maximum(shape, bones * (blurred(whole, 0.03 * size) > 0.1))
-        # Bags and wide clothes go, unless the joints explain too little of the silhouette.
-        limbs = window.stroke([arm.joints for arm in arms if arm.opacity], 0.35 * reach)
-        shape *= envelope if (shape * np.maximum(envelope, limbs)).sum() > 0.6 * shape.sum() else 1
-    if keypoints[KNEE : KNEE + 2, 2].max() < VISIBLE:  # the hips are a guess then
-        legs = _below_waist(part([_LEG]), whole)
-    for arm in (arm for arm in arms if arm.hand_opacity):
-        fingers = window.stroke([arm.hand[[*each]] for each in FINGERS], 0.5 * size_of_hand(arm.hand))
-        shape = shape * (1 - arm.hand_opacity * fingers * blurred(np.sign(skin), 0.03 * size).round())
-    shape = blurred(shape, (0.012 if has_joints else 0.025) * size)
-    return _without_crumbs(shape, 0.04 * float(whole.sum())), legs, shoes, skin
-
-
-def _below_waist(legs: Float32Array, whole: Float32Array) -> Float32Array:
-    """Trousers with a straight waist, and as much of a silhouette as the mask of its legs has."""
-    top, bottom = cv2.moments(whole - legs), cv2.moments(legs)
+def _below_waist(legs: UInt8Array, whole: UInt8Array, window: Window) -> list[complex]:
+    """A polygon with a straight waist, and about as much of a silhouette as the mask of its legs has."""
+    top, bottom = cv2.moments(cv2.subtract(whole, legs)), cv2.moments(legs)
     share = bottom["m00"] / (top["m00"] + bottom["m00"] + 1e-6)
-    if not 0.12 < share < 0.88:
-        return np.full_like(legs, share > 0.5)
-    x, y = (bottom[name] / bottom["m00"] - top[name] / top["m00"] for name in ("m10", "m01"))
-    along = np.add.outer(y * np.arange(legs.shape[0]), x * np.arange(legs.shape[1]))
-    return (along > np.quantile(along[whole >= whole.max() / 2], 1 - share)).astype(np.float32)
+    waist, down = complex(0, -9 if share > 0.5 else window.shape[0] + 9), 1j
+    if 0.12 < share < 0.88:
+        upper, lower = (complex(each["m10"], each["m01"]) / each["m00"] for each in (top, bottom))
+        waist, down = lower + share * (upper - lower), direction(lower - upper)
+    corners = (waist + 2 * max(window.shape) * down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j))
+    return [window.origin + each / window.scale for each in corners]
 
 
-def _without_crumbs(shape: Float32Array, least: float) -> Float32Array:
-    _, numbers, stats, _ = cv2.connectedComponentsWithStats((shape > 0.3).view(np.uint8))
-    return np.asarray(shape * np.append(True, stats[1:, 4] >= least)[numbers], np.float32)
+def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+    """A silhouette without bags and forearms, and with whole upper arms and legs where it has any trace of them."""
+    (one, two), (neck, hips), stroke = pose.sides, pose.spine, pose.stroke
+    strokes = [stroke([one.arm[0], 1.1 * neck - 0.1 * hips, two.arm[0]], [0.22] * 3)]
+    strokes.append(stroke([0.8 * neck + 0.2 * hips, hips], (0.5, 0.5)))
+    for side in pose.sides:
+        radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
+        strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))
+        strokes.append(stroke(side.arm[:2], (0.26, 0.15)) if side.opacity else stroke(side.arm, [0.33] * 4))
+    envelope, arms = window.mask(strokes), [each.arm for each in pose.sides if each.opacity > 0.5]
+    # Between keyframes, the two views of a fast leg do not overlap.
+    legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
+    shape = cv2.max(shape, legs * (cv2.blur(shape, (int(0.5 * pose.reach * window.scale) + 1,) * 2) > 20))
+    # What the joints explain too little of stays whole.
+    explained = cv2.min(shape, window.paint(envelope.copy(), (stroke(arm[1:], [0.33] * 3) for arm in arms)))
+    if cv2.sumElems(explained)[0] > 0.6 * cv2.sumElems(shape)[0]:
+        shape = cv2.min(shape, envelope)
+    return window.paint(shape, (stroke(arm[:2], (0.2, 0.17)) for arm in arms))
 
 
-def _regions(keypoints: Float32Array, window: Window) -> tuple[Float32Array, Float32Array, Float32Array]:
-    """Masks from the joints: of all that may be body, without the arms that are drawn; of trousers; and of shoes."""
-    points, seen, reach = keypoints[:, :2], keypoints[:, 2] >= VISIBLE, reach_of(keypoints)
-    shoulders, hips = points[SHOULDER : SHOULDER + 2], points[HIP : HIP + 2]
-    torso = np.stack([np.linspace(pair[0], pair[1], 4) for pair in (shoulders, hips)], 1)
-    waist = torso[:, :1] + np.array([0, 0.75])[:, None] * np.diff(torso, axis=1)
-    arms = [points[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)] for side in (0, 1)]
-    lower = [points[np.add([HIP, KNEE, ANKLE, HEEL, TOE], side)] for side in (0, 1)]
-    to_top, to_legs = (
-        cv2.distanceTransform((1 - window.stroke(lines, 0)).astype(np.uint8), cv2.DIST_L2, 3) / (reach * window.scale)
-        for lines in ([*waist, *(arm[:2] for arm in arms)], [hips, *lower])
-    )
-    trousers = (to_legs < to_top) & (to_legs < 4)
-    inner = torso[:, :1] + np.array([0.2, 1])[:, None] * np.diff(torso, axis=1)
-    envelope = window.stroke([*inner, *(leg[:2] for leg in lower)], 0.42 * reach) + trousers * (to_legs < 0.3)
-    envelope += window.stroke(
-        [np.array([shoulders[0], 1.1 * shoulders.mean(0) - 0.1 * hips.mean(0), shoulders[1]])], 0.22 * reach
-    )
-    envelope += window.stroke([(arm[:1] + arm[:2]) * np.float32(0.5) for arm in arms], 0.24 * reach)
-    envelope += window.stroke([arm for side, arm in enumerate(arms) if not seen[WRIST + side]], 0.3 * reach)
-    envelope += (to_legs < np.minimum(to_top, 0.7)) * (not seen[[KNEE, KNEE + 1, ANKLE, ANKLE + 1]].all())
-    feet = [leg[3:] for side, leg in enumerate(lower) if seen[ANKLE + side]]
-    return envelope.clip(0, 1), trousers.astype(np.float32), window.stroke(feet, 0.2 * reach)
+def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> None:
+    """Paint trousers, shoes and sleeves onto a top. Each limb has a shadow around it."""
+    (neck, hips), strokes = pose.spine, list[Stroke]()
+
+    def add(points: Sequence[complex], radii: Sequence[float], colour: Colour, light: float = 1.0) -> None:
+        strokes.append(pose.stroke(points, radii, [light * each for each in colour]))
+
+    if any(side.seen >= 2 for side in pose.sides):
+        waist, down = 0.88 * hips + 0.12 * neck, pose.reach * direction(hips - neck)
+        window.paint(colours, (pose.stroke(side.leg[:3], (0.6, 0.8, 0.8), outfit.trousers) for side in pose.sides))
+        window.fill(colours, waist + down * np.array([-3j, 3j, 9 + 9j, 9 - 9j]), outfit.trousers)
+        window.fill(
+            colours, [waist - 0.8j * down, waist + 0.8j * down, neck + 0.8j * down, neck - 0.8j * down], outfit.top
+        )
+        for side, light in zip(pose.sides, (0.88, 1.05), strict=True):
+            hip, knee, ankle, *foot = side.leg
+            add([0.7 * hip + 0.3 * knee, knee, ankle], (0.26, 0.3, 0.23), outfit.trousers, 0.6)
+            add([0.85 * hip + 0.15 * knee, knee, ankle], (0.3, 0.25, 0.18), outfit.trousers, light)
+            add(foot * (side.seen > 2), (0.2, 0.2), _SHOES)
+    for side in (each for each in pose.sides if each.opacity):
+        shoulder, elbow = side.arm[:2]
+        add([0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.opacity)
+        add([shoulder, elbow], (0.2, 0.17), outfit.top)
+    window.paint(colours, strokes)
 
 
-def _shadows(window: Window, keypoints: Float32Array, arms: Sequence[_Arm], head: Head | None) -> Float32Array:
-    """What arms and heads cast onto the body, and the gap between the legs; from 0 to 1."""
-    fall, reach = np.array([0.3, 0.5], np.float32), reach_of(keypoints)
-    hip, knee, ankle = (keypoints[joint : joint + 2].mean(0) for joint in (HIP, KNEE, ANKLE))
-    shadows = _opacity(knee[2]) * window.stroke([np.array([0.7 * hip + 0.3 * knee, knee, ankle])], 0.04 * reach)
-    for arm in arms:
-        shadows += arm.opacity * window.stroke([arm.joints[1:, :2] + 0.2 * reach * fall], 0.15 * reach)
-    if head is not None:
-        shadows += window.stroke([np.array([head[:2]] * 2, np.float32) + 1.2 * head.radius * fall], head.radius)
-    return shadows.clip(0, 1)
+def _without_crumbs(shape: UInt8Array, least: float) -> UInt8Array:
+    outlines = cv2.findContours((shape > 76).view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
+    cv2.drawContours(shape, [each for each in outlines if cv2.contourArea(each) < least], -1, 0, cv2.FILLED)
+    return shape
 
 
-def _neck(head: Head, body: Layer, scale: float) -> Layer | None:
-    """A neck from a head to the body below it; None if there is none."""
-    centre, pixels = np.array(head[:2], np.float32), np.argwhere(body.depth[::2, ::2] > 0)[:, ::-1]
-    below = centre + head.radius * (2.1 * unit(np.array(head[3:5])) - 0.35 * np.array(head[5:7]))
-    points = 2 * pixels / body.window.scale + body.window.origin
-    near = points[np.linalg.norm(points - below, axis=1) < 1.2 * head.radius]
-    if not len(near):
+def _neck(head: Head, shape: UInt8Array, window: Window) -> UInt8Array | None:
+    """The mask of a neck from a head to the body below it; None if there is none."""
+    centre = complex(head.x, head.y)
+    below = centre + head.radius * (1.9 * direction(complex(*head[3:5])) - 0.35 * complex(*head[5:7]))
+    near = cv2.moments(cv2.min(window.mask([Stroke([below] * 2, [head.radius] * 2)]), shape))
+    if near["m00"] < 25 * (head.radius * window.scale) ** 2:
         return None
-    ends = np.append(centre, 0), np.append(centre + 1.05 * ((near.mean(0) + below) / 2 - centre), 0)
-    return capsules([(*ends, 0.5 * head.radius, 0.58 * head.radius)], 0.88 * np.array(SKIN, np.float32), scale, 48)
+    body = window.origin + complex(near["m10"], near["m01"]) / near["m00"] / window.scale
+    end = centre + 1.3 * head.radius * direction(body + below - 2 * centre)
+    return window.mask([Stroke([centre, end], [0.55 * head.radius, 0.6 * head.radius])])
+
+
+def _light(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+    """The brightness of an inflated shape, 200 for 1, with the shadows that arms and head cast onto it."""
+    rows, columns = (max(2, length // 2) for length in window.shape)
+    half, fall = Window(window.origin + (0.5 + 0.5j) / window.scale, window.scale / 2, (rows, columns)), 0.3 + 0.5j
+    mask = cv2.resize(shape, (columns, rows), interpolation=cv2.INTER_AREA) * np.float32(2 / 255) - 0.5
+    dx, dy = slopes(inflated(mask.clip(0, 1)))
+    strokes = [
+        pose.stroke([each + 0.2 * pose.reach * fall for each in side.arm[1:3]], (0.15, 0.15), 200 - 70 * side.opacity)
+        for side in pose.sides
+    ]
+    if (head := pose.head) is not None:
+        strokes.append(Stroke([complex(head.x, head.y) + 1.1 * head.radius * fall] * 2, [head.radius] * 2, 135))
+    shadows = half.paint(np.full((rows, columns), 200, np.uint8), strokes)
+    light = cv2.convertScaleAbs(lit(-dx, -dy, 1.0) * blurred(shadows, 0.012 * max(rows, columns)))
+    return np.asarray(cv2.resize(light, window.shape[::-1]))

@@ -1,108 +1,139 @@
-"""Lit shapes. They are shaded at a low resolution, and get sharp outlines at any size from a signed distance."""
+"""Lit shapes. They are shaded at a low resolution, and get sharp outlines at any size from a soft opacity.
+
+Points are complex numbers x + iy, in cells.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, product
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from .._core.types import Float32Array, UInt8Array
+from ..imaging import Map
 
-_LIGHT = np.array([-0.42, -0.58, 0.70], np.float32)  # the direction from which it comes
-Bone = tuple[Float32Array, Float32Array, float, float]  # both ends as x, y and depth, and the radius at each
+LIGHT = (-0.42, -0.58, 0.70)
+"""The direction from which the light comes; z is towards the camera."""
+_RINGS = ((1.0, 0.62), (0.8, 0.9), (0.45, 1.09))  # width and brightness of the strokes that shade a limb
+_ARC = tuple(1j ** (step / 4) for step in range(-4, 5))
+Colour = Sequence[float]  # RGB from 0 to 255
+
+
+class Stroke(NamedTuple):
+    """A tube with round ends through points, with a radius at each of them, and the value to paint it with."""
+
+    points: Sequence[complex]
+    radii: Sequence[float]
+    value: Colour | float = 255
 
 
 class Window(NamedTuple):
-    """Pixels over a part of the grid: the cell (x, y) of the first, their number per cell, and (rows, columns)."""
+    """Pixels over a part of the grid: the place of the first, their number per cell, and (rows, columns)."""
 
-    origin: Float32Array
+    origin: complex
     scale: float
     shape: tuple[int, int]
 
     @classmethod
-    def around(cls, points: Float32Array, room: float, scale: float, most: int) -> Window:
-        """The window with room around points (n, 2), at this scale unless that takes more than `most` pixels a side."""
-        low, size = points.min(0) - room, np.ptp(points, axis=0) + 2 * room
-        scale = min(scale, most / float(size.max()))
-        columns, rows = np.ceil(size * scale).astype(int) + 3
-        return cls(np.asarray(low - 1 / scale, np.float32), scale, (int(rows), int(columns)))
+    def around(cls, points: Sequence[complex], room: float, scale: float, sides: tuple[int, int]) -> Window:
+        """The window with room around points; at this scale, if its longer side then has between `sides` pixels."""
+        x, y = [each.real for each in points], [each.imag for each in points]
+        width, height = max(x) - min(x) + 2 * room, max(y) - min(y) + 2 * room
+        scale = min(max(scale * max(width, height), sides[0]), sides[1]) / max(width, height)
+        origin = complex(min(x), min(y)) - (room + 2 / scale) * (1 + 1j)
+        return cls(origin, scale, (int(height * scale) + 6, int(width * scale) + 6))
 
-    def pixels(self, points: Float32Array) -> Float32Array:
-        """Convert points (..., 2 or more) from cells to pixels (..., 2)."""
-        return np.asarray((points[..., :2] - self.origin) * self.scale, np.float32)
-
-    def offsets(self, point: Float32Array) -> tuple[Float32Array, Float32Array]:
+    def offsets(self, point: complex) -> tuple[Float32Array, Float32Array]:
         """The x (1, columns) and y (rows, 1) of each pixel from a point, in cells."""
         y, x = (np.arange(length, dtype=np.float32) / np.float32(self.scale) for length in self.shape)
-        return x[None] + np.float32(self.origin[0] - point[0]), y[:, None] + np.float32(self.origin[1] - point[1])
+        return x[None] + np.float32((self.origin - point).real), y[:, None] + np.float32((self.origin - point).imag)
 
-    def stroke(self, lines: Sequence[Float32Array], radius: float) -> Float32Array:
-        """1 within a radius, in cells, of lines through points (n, 2 or more); else 0."""
-        drawn, fixed = (
-            np.zeros(self.shape, np.uint8),
-            [np.rint(16 * self.pixels(each)).astype(np.int32) for each in lines],
-        )
-        cv2.polylines(drawn, fixed, False, 1, int(np.clip(2 * radius * self.scale, 1, 2000)), shift=4)
-        return drawn.astype(np.float32)
+    def fill(self, image: UInt8Array, corners: Sequence[complex] | np.ndarray, value: Colour | float) -> None:
+        """Paint a convex polygon into an image of this window."""
+        pixels = (np.asarray(corners, complex) - self.origin) * (16 * self.scale)
+        cv2.fillConvexPoly(image, pixels.view(float).astype(np.int32).reshape(-1, 2), value, cv2.LINE_AA, 4)
+
+    def paint(self, image: UInt8Array, strokes: Iterable[Stroke]) -> UInt8Array:
+        """Paint strokes into an image of this window, one over the other. Returns the image."""
+        bones = [
+            (points[index : index + 2], radii[index : index + 2], value)
+            for points, radii, value in strokes
+            for index in range(len(points) - 1)
+        ]
+        if bones:
+            points, radii, values = zip(*bones, strict=True)
+            ends = (np.array(points) - self.origin) * self.scale
+            ahead = np.exp(1j * np.angle(ends[:, 1:] - ends[:, :1])) * [-1, 1]
+            # Antialiasing adds 0.6 pixels.
+            outlines = ends[..., None] + (ahead * np.maximum(np.array(radii) * self.scale - 0.6, 0))[..., None] * _ARC
+            polygons = (16 * outlines).view(float).astype(np.int32).reshape(len(bones), -1, 2)
+            for polygon, value in zip(polygons, values, strict=True):
+                cv2.fillConvexPoly(image, polygon, value, cv2.LINE_AA, 4)
+        return image
+
+    def mask(self, strokes: Iterable[Stroke]) -> UInt8Array:
+        """(rows, columns), 255 on strokes and 0 elsewhere."""
+        return self.paint(np.zeros(self.shape, np.uint8), strokes)
 
 
 class Layer(NamedTuple):
-    """Colours (h, w, 3) from 0 to 255, the distance (h, w) inside their outline in pixels, and an opacity."""
+    """A picture (h, w, 4) uint8 in a window. Its outline is where the last channel crosses 128, over `edge` pixels."""
 
     window: Window
-    colours: Float32Array
-    depth: Float32Array
-    opacity: Float32Array | float = 1.0
+    pixels: UInt8Array
+    edge: float
+    opacity: float = 1.0
+
+
+def direction(vector: complex) -> complex:
+    """A vector scaled to length 1; downwards if it is 0."""
+    return vector / abs(vector) if vector else 1j
 
 
 def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
     """Draw a layer into a picture (H, W, 3) that has `scale` pixels per cell."""
-    zoom, corner = scale / layer.window.scale, (layer.window.origin + 0.5) * scale - 0.5
-    extent = np.array([corner, corner + zoom * (np.array(layer.window.shape[::-1]) - 1) + 1])
-    (left, top), (right, bottom) = extent.clip(0, canvas.shape[1::-1]).astype(int)
-    if right <= left or bottom <= top:
+    zoom, corner = scale / layer.window.scale, (layer.window.origin + 0.5 + 0.5j) * scale - 0.5 - 0.5j
+    x, y, width, height = cv2.boundingRect((layer.pixels[..., 3] > 40).view(np.uint8))
+    left, top = max(0, int(corner.real + zoom * (x - 1))), max(0, int(corner.imag + zoom * (y - 1)))
+    right, bottom = int(corner.real + zoom * (x + width)) + 1, int(corner.imag + zoom * (y + height)) + 1
+    inside = canvas[top : max(0, bottom), left : max(0, right)]
+    if not (inside.size and width):
         return
-
-    def placed(values: np.ndarray) -> np.ndarray:
-        matrix = np.array([[zoom, 0, corner[0] - left], [0, zoom, corner[1] - top]])
-        return cv2.warpAffine(values, matrix, (right - left, bottom - top), borderMode=cv2.BORDER_REPLICATE)
-
-    alpha = placed(layer.depth * np.float32(zoom) + np.float32(0.5)).clip(0, 1)
-    alpha *= placed(layer.opacity) if isinstance(layer.opacity, np.ndarray) else layer.opacity
-    inside = canvas[top:bottom, left:right]
-    inside[:] = cv2.blendLinear(placed(cv2.convertScaleAbs(layer.colours)), inside, alpha, 1 - alpha)
+    matrix = np.array([[zoom, 0, corner.real - left], [0, zoom, corner.imag - top]])
+    placed = cv2.warpAffine(layer.pixels, matrix, inside.shape[1::-1], borderMode=cv2.BORDER_REPLICATE)
+    ramp = ((np.arange(256, dtype=np.float32) / 255 - 0.5) * max(1.5, layer.edge * zoom) + 0.5).clip(0, 1)
+    alpha = cv2.LUT(cv2.extractChannel(placed, 3), ramp * np.float32(layer.opacity))
+    cv2.blendLinear(cv2.cvtColor(placed, cv2.COLOR_RGBA2RGB), inside, alpha, 1 - alpha, inside)
 
 
-def capsules(bones: Sequence[Bone], colour: Float32Array, scale: float, most: int) -> Layer:
-    """Tapered capsules, of which the nearer hide the farther. For `scale` and `most`, see `Window.around`."""
-    starts, ends, first, last = (np.array(each, np.float32) for each in zip(*bones, strict=True))
-    window = Window.around(np.vstack([starts, ends])[:, :2], float(max(first.max(), last.max())), scale, most)
-    x, y = window.offsets(np.zeros(2, np.float32))
-    starts, steps = starts.T[..., None, None], (ends - starts).T[..., None, None]
-    x, y, length = x - starts[0], y - starts[1], steps[0] ** 2 + steps[1] ** 2 + np.float32(1e-6)
-    along = (x * (steps[0] / length) + y * (steps[1] / length)).clip(0, 1)
-    x, y, radius = (
-        x - along * steps[0],
-        y - along * steps[1],
-        first[:, None, None] + along * (last - first)[:, None, None],
-    )
-    inside = radius - np.sqrt(x * x + y * y)
-    height = np.sqrt((inside * (2 * radius - inside)).clip(0))
-    front = (height - starts[2] - along * steps[2] + 1e3 * inside.clip(max=0)).argmax(0)[None]
-    x, y, height = (np.take_along_axis(each, front, 0)[0] for each in (x, y, height))
-    return Layer(window, tinted(colour, blurred(lit(x, y, height), 0.6)), inside.max(0) * np.float32(window.scale))
+def limbs(groups: Sequence[Sequence[Stroke]], colour: Colour, scale: float, sides: tuple[int, int]) -> Layer:
+    """Lit tubes, in groups from back to front. Those of a group merge. For `scale` and `sides`, see `Window.around`."""
+    widest, strokes = [max(max(each.radii) for each in group) for group in groups], [*chain(*groups)]
+    window = Window.around([point for each in strokes for point in each.points], max(widest), scale, sides)
+    shape, light = window.mask(strokes), np.full(window.shape, 200 * _RINGS[0][1], np.uint8)
+    # Wide tubes need more blur than narrow ones in front of them.
+    count = 1 + widest.index(max(widest))
+    light = blurred(window.paint(light, _rings(groups[:count])), 0.2 * max(widest) * window.scale)
+    window.paint(light, _rings(groups[count:]))
+    maps = cv2.merge([blurred(light, 0.2 * min(widest) * window.scale), blurred(shape, 0.6)])
+    return Layer(window, cv2.transform(maps, np.array([*((each / 200, 0) for each in colour), (0, 1)])), 2.0)
 
 
-def tinted(colours: Float32Array, light: Float32Array) -> Float32Array:
-    """Colours (3,) or (h, w, 3) times a brightness (h, w)."""
-    return cv2.merge([light * colours[..., channel] for channel in range(3)])
+def _rings(groups: Sequence[Sequence[Stroke]]) -> Iterator[Stroke]:
+    """Ever narrower and brighter strokes, ever nearer to the light. Tubes get no rim where they begin."""
+    towards = 0.8 * complex(*LIGHT[:2])
+    for group, (share, brightness) in product(groups, _RINGS):
+        for points, radii, _ in group:
+            centres = [at + (1 - share) * each * towards for at, each in zip(points, radii, strict=True)]
+            yield Stroke(centres, [min(share, 0.8) * radii[0], *(share * each for each in radii[1:])], 200 * brightness)
 
 
 def lit(x: Float32Array, y: Float32Array, z: Float32Array | float) -> Float32Array:
     """The brightness of a matt surface with normals of any length, z towards the camera; from 0.52 to 1.12."""
-    light = (x * _LIGHT[0] + y * _LIGHT[1] + z * _LIGHT[2]) / np.sqrt(x * x + y * y + z * z + np.float32(1e-9))
+    light = (x * LIGHT[0] + y * LIGHT[1] + z * LIGHT[2]) / np.sqrt(x * x + y * y + z * z + np.float32(1e-9))
     return np.asarray(0.52 + 0.48 * (light + 0.25).clip(0), np.float32)
 
 
@@ -112,26 +143,21 @@ def slopes(values: Float32Array) -> tuple[Float32Array, Float32Array]:
     return x, y
 
 
-def depth_of(values: Float32Array) -> Float32Array:
-    """The distance in pixels inside the region in which a smooth map (h, w) exceeds 0.5; exact near its outline."""
-    return np.asarray(((values - 0.5) / (cv2.magnitude(*slopes(values)) + np.float32(0.02))).clip(-3, 3), np.float32)
-
-
-def blurred(values: Float32Array, sigma: float) -> Float32Array:
+def blurred(values: Map, sigma: float) -> Map:
     """A Gaussian blur of a map, by at least 0.6 pixels."""
     sigma = max(sigma, 0.6)
-    width = 2 * int(2.5 * sigma + 0.5) + 1
-    return cv2.GaussianBlur(values, (width, width), sigma, borderType=cv2.BORDER_REPLICATE)
+    kernel = cv2.getGaussianKernel(2 * int(2.5 * sigma + 0.5) + 1, sigma, cv2.CV_32F)
+    return cv2.sepFilter2D(values, -1, kernel, kernel, borderType=cv2.BORDER_REPLICATE)
 
 
 def inflated(mask: Float32Array) -> Float32Array:
     """The height (h, w) of a balloon with this outline, in pixels: the root of the solution of Poisson's equation."""
     solution, scale = np.zeros((2, 2), np.float32), 1.0
-    for side in (16, 32, 80):
+    for side in (16, 48):
         scale = min(1.0, side / max(mask.shape))
         size = max(2, round(mask.shape[1] * scale)), max(2, round(mask.shape[0] * scale))
         inside = cv2.resize(mask, size, interpolation=cv2.INTER_AREA) ** 2
         solution = cv2.resize(solution, size)
-        for _ in range(14):
+        for _ in range(12):
             solution = (cv2.blur(solution, (3, 3), borderType=cv2.BORDER_REPLICATE) + 0.67 / scale**2) * inside
     return blurred(np.sqrt(cv2.resize(solution, mask.shape[::-1]).clip(0)), 0.7 / scale)

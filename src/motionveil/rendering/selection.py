@@ -9,6 +9,7 @@ from itertools import chain, dropwhile
 from pathlib import Path
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from .. import imaging
@@ -178,7 +179,7 @@ class Selection:
         covered, kept, what, people = zip(*(self._cells(frame, choice, size) for frame in frames), strict=True)
 
         def full(masks: Sequence[Mask]) -> Float32Array:
-            return np.stack([at_full_size(mask, size) for mask in masks])
+            return np.asarray(imaging.stack([at_full_size(mask, size) for mask in masks]))
 
         flows = clip.flow_to_previous or tuple(frame.flow for frame in frames)
         clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
@@ -199,7 +200,7 @@ class Selection:
         silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
         for each in silhouettes:
             cover_landmarks(covered, each)
-            np.copyto(what[slices(each.box)], _PARTS[each.parts], where=each.shares > 0.5)
+            cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
         for thing in (each for each in hidden if each.views[0].label in (*self.labels, AREA, MANUAL)):
             label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, margin / 2)
             cells[slices(grown(thing.box, 0, grid) or (0, 0, 0, 0))] |= label == AREA
@@ -211,8 +212,8 @@ class Selection:
 
     def _combined(self, clip: Clip, hidden: Sequence[Float32Array], spared: Sequence[Float32Array]) -> Clip:
         """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
-        where, nothing = self.where, np.zeros(clip.frames.shape[:3], np.float32)
-        opacity = reduce(np.maximum, hidden, nothing if clip.opacity is None else clip.opacity)
+        where, nothing = self.where, np.broadcast_to(np.float32(0), clip.frames.shape[:3])
+        opacity = reduce(np.maximum, hidden, nothing.copy() if clip.opacity is None else clip.opacity)
         opacity = nothing + 1 if where.whole_frame else 1 - opacity if where.inverse else opacity
         if self.on_ground:
             is_plain = clip.what is None or where.inverse

@@ -10,20 +10,21 @@ import numpy as np
 from .._core.types import Float32Array, Silhouette, UInt8Array
 from ..scene.keypoints import ANKLE, BODY, ELBOW, FINGERS, HANDS, HIP, KNEE, SHOULDER, TOE, VISIBLE, WRIST, reach_of
 from .heads import TALL, head_of
+from .layers import Colour
 
 _SIDE = ((SHOULDER, ELBOW), (ELBOW, WRIST), (SHOULDER, HIP), (HIP, KNEE), (KNEE, ANKLE), (ANKLE, TOE))
 _BONES = ((SHOULDER, SHOULDER + 1), (HIP, HIP + 1), *_SIDE, *((a + 1, b + 1) for a, b in _SIDE))
 _OUTLINE = (30, 30, 34)
 
 
-def draw_skeleton(canvas: UInt8Array, scale: float, person: Silhouette, colour: Float32Array) -> None:
+def draw_skeleton(canvas: UInt8Array, scale: float, person: Silhouette, colour: Colour) -> None:
     """Draw somebody into a picture (H, W, 3) with `scale` pixels per cell. Without joints, they are an oval."""
     has_joints = person.keypoints is not None and person.keypoints[BODY].any()
     size = (
         reach_of(person.keypoints) if person.keypoints is not None and has_joints else np.sqrt(person.shares.sum()) / 3
     )
     lines = [(np.rint(16 * ((line + 0.5) * scale - 0.5)).astype(np.int32), width) for line, width in _lines(person)]
-    for tone, extra in ((_OUTLINE, 2), ((0.6 * colour + 100).tolist(), 0)):
+    for tone, extra in ((_OUTLINE, 2), ([0.6 * each + 100 for each in colour], 0)):
         for line, width in lines:
             thickness = int(np.clip(0.09 * size * scale * width, 1, 12)) + extra
             cv2.polylines(canvas, [line], False, tone, thickness, cv2.LINE_AA, 4)

@@ -6,12 +6,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
 from .keypoints import BODY
-from .motion import displacements, grown, moved, source_points
-from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, cropped, shared_cells
+from .motion import displacements, grown, moved
+from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
 
 _HAND, _ARM = (1 + BODY_PARTS.index(name) for name in ("hand", "arm"))
@@ -39,12 +40,13 @@ class Subject:
         box = grown(self.box, 2, grid)
         if box is None or sum(self.weights) < 0.5:
             return None
-        table = np.array([value * (value in parts) for value in range(FRINGE + 1)], np.uint8)
-        cells = [table[view.within(box)] for view in self.views]
-        shares = np.tensordot(np.array(self.weights, np.float32) / np.float32(sum(self.weights)), np.sign(cells), 1)
+        cells = [(each := view.within(box)) * has_values(each, parts) for view in self.views]
+        first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))
+        share = self.weights[0] / sum(self.weights)
+        shares = cv2.addWeighted(first, share, last, 1 - share, 0, dtype=cv2.CV_32F)
         if shares.max() <= 0.5:
             return None
-        values, keypoints = np.where(cells[0], cells[0], cells[-1]), self.keypoints(parts)
+        values, keypoints = cv2.copyTo(cells[0], first, cells[-1]), self.keypoints(parts)
         known = [
             (view.head, weight) for view, weight in zip(self.views, self.weights, strict=True) if view.head is not None
         ]
@@ -110,13 +112,8 @@ def _between(sides: Sequence[tuple[Keyframe, Float32Array, float]]) -> list[Subj
     """The subjects in a frame, given both keyframes with the flow to them and their weights."""
     views = defaultdict[int, list[tuple[Detection, float]]](list)
     for keyframe, flow, weight in sorted(sides, key=lambda side: -side[2]):
-        points = source_points(flow, keyframe.grid) if keyframe.detections else flow
-        reach = int(np.abs(flow).max() * keyframe.grid[0] / len(flow)) + 2
         for each in keyframe.detections:
-            box = grown(each.box, reach, keyframe.grid)
-            there = cropped(moved(each, points, box), box, each.score) if box and each.label != AREA else None
-            view = replace(each, left=there.left, top=there.top, cells=there.cells) if there else each
-            views[each.track].append((view, weight))
+            views[each.track].append((each if each.label == AREA else moved(each, flow, keyframe.grid), weight))
     return [subject for pairs in views.values() for subject in _aligned(Subject(*zip(*pairs, strict=True)))]
 
 

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
-from .._core.types import Float32Array
-from ..imaging import Map, sample
-from .scene import Box, Detection, intersection, slices, whole
+from .._core.types import Float32Array, Mask
+from ..imaging import Map, dilate
+from .scene import Box, Detection, cropped, intersection, whole
 
 FLOW_STEPS = 16  # per cell of the flow, in which it is stored
+_BLOCK = 4  # cells of the flow
 
 
 def displacements(flows: Sequence[Float32Array] | Float32Array) -> tuple[list[Float32Array], list[Float32Array]]:
@@ -30,19 +31,25 @@ def displacements(flows: Sequence[Float32Array] | Float32Array) -> tuple[list[Fl
     return to_first, to_last[::-1]
 
 
-def source_points(flow: Float32Array, grid: tuple[int, ...]) -> Float32Array:
-    """(rows, columns, 2): where a flow (h, w, 2) takes each cell of a grid, as x and y on that grid."""
-    rows, columns = grid[:2]
-    scaled = flow * np.array([columns / flow.shape[1], rows / flow.shape[0]], np.float32)
-    points = cv2.resize(scaled, (columns, rows))
-    points[..., 0] += np.arange(columns, dtype=np.float32)
-    points[..., 1] += np.arange(rows, dtype=np.float32)[:, None]
-    return points
+def on_grid(flow: Float32Array, grid: tuple[int, ...]) -> Float32Array:
+    """A flow (h, w, 2) enlarged to a grid of (rows, columns), in its cells."""
+    if flow.shape[:2] == grid[:2]:
+        return flow
+    return cv2.resize(cv2.multiply(flow, (grid[1] / flow.shape[1], grid[0] / flow.shape[0], 0, 0)), grid[1::-1])
 
 
 def warped(values: Map, flow: Float32Array, *, nearest: bool = False) -> Map:
     """Move a map (h, w, ...) of the frame that a flow points to into the frame that it starts from."""
-    return sample(values, source_points(flow, values.shape), nearest=nearest)
+    method = (cv2.INTER_NEAREST if nearest else cv2.INTER_LINEAR) | cv2.WARP_RELATIVE_MAP
+    return cv2.remap(values, on_grid(flow, values.shape), None, method, borderMode=cv2.BORDER_REPLICATE)
+
+
+def simplified(flows: Float32Array, detailed: Mask) -> Float32Array:
+    """Flows (n, h, w, 2) that are uniform in blocks, except near a mask (rows, columns). They take much less space."""
+    rows, columns = flows.shape[1:3]
+    is_near = dilate(cv2.resize(detailed * np.uint8(255), (columns, rows), interpolation=cv2.INTER_AREA) > 0, _BLOCK)
+    y, x = (np.minimum(np.arange(length) // _BLOCK * _BLOCK + _BLOCK // 2, length - 1) for length in (rows, columns))
+    return np.where(is_near[..., None], flows, flows[:, y][:, :, x])
 
 
 def shift_of(detection: Detection, flow: Float32Array, grid: tuple[int, int]) -> tuple[float, float]:
@@ -60,9 +67,15 @@ def grown(box: Box, cells: int, grid: tuple[int, ...]) -> Box | None:
     return intersection((box[0] - cells, box[1] - cells, box[2] + cells, box[3] + cells), whole(grid))
 
 
-def moved(detection: Detection, points: Float32Array, box: Box) -> np.ndarray[Any, np.dtype[np.uint8]]:
-    """The cells of a detection inside a box of another frame. points: see `source_points`, from that frame."""
-    frame = grown(detection.box, 1, points.shape)  # empty cells around it, except at the edge of the picture
-    if frame is None:
-        return np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
-    return sample(detection.within(frame), points[slices(box)] - np.array(frame[:2], np.float32), nearest=True)
+def moved(detection: Detection, flow: Float32Array, grid: tuple[int, int]) -> Detection:
+    """A detection in the frame that a flow (h, w, 2) starts from. It stays if nothing of it would be left."""
+    scale, box = np.divide(flow.shape[1::-1], grid[::-1]), detection.box
+    for _ in range(3):  # only the flow in the box that it moves into counts
+        left, top, right, bottom = (np.tile(scale, 2) * box).astype(int).clip(0).tolist()
+        reach = np.abs(flow[max(0, top - _BLOCK) : bottom + _BLOCK, max(0, left - _BLOCK) : right + _BLOCK])
+        box = grown(detection.box, int(reach.max(initial=0) / scale.min()) + 2, grid) or box
+    matrix = np.column_stack([np.diag(scale), (np.array(box[:2]) + 0.5) * scale - 0.5])
+    size, flags = (box[2] - box[0], box[3] - box[1]), cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    local = cv2.warpAffine(cv2.multiply(flow, (*1 / scale, 0, 0)), matrix, size, None, flags, cv2.BORDER_REPLICATE)
+    there = cropped(warped(detection.within(box), local, nearest=True), box, detection.score)
+    return replace(detection, left=there.left, top=there.top, cells=there.cells) if there else detection

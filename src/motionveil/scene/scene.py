@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
@@ -184,6 +185,13 @@ def joined_spans(spans: Iterable[tuple[float, float]], gap: float) -> tuple[tupl
     return tuple(joined)
 
 
+def has_values(cells: UInt8Array, values: Iterable[int]) -> Mask:
+    """Where cells (h, w) have one of these values; ten times as fast as `numpy.isin`."""
+    table = np.zeros(256, np.uint8)
+    table[[*values]] = 1
+    return np.asarray(cv2.LUT(cells, table)).view(bool)
+
+
 def intersection(box: Box, other: Box) -> Box | None:
     """The box that two boxes share; None if there is none."""
     shared = max(box[0], other[0]), max(box[1], other[1]), min(box[2], other[2]), min(box[3], other[3])
@@ -214,11 +222,9 @@ def shared_cells(detection: Detection, other: Detection) -> int:
 
 def cropped(cells: UInt8Array, origin: Box, score: float, label: str = PERSON) -> Detection | None:
     """The detection of the cells (h, w) in the box `origin`, without empty rows and columns; None if all are 0."""
-    rows, columns = np.flatnonzero(cells.any(1)), np.flatnonzero(cells.any(0))
-    if not len(rows):
-        return None
-    inside = cells[rows[0] : rows[-1] + 1, columns[0] : columns[-1] + 1].copy()
-    return Detection(origin[0] + int(columns[0]), origin[1] + int(rows[0]), inside, score, label)
+    left, top, width, height = cv2.boundingRect(cells.view(np.uint8))
+    inside = cells[top : top + height, left : left + width].copy()
+    return Detection(origin[0] + left, origin[1] + top, inside, score, label) if width else None
 
 
 def union(detections: Iterable[Detection], grid: tuple[int, int]) -> Mask:

@@ -19,6 +19,7 @@ from math import inf
 from pathlib import Path
 from typing import Any, Self
 
+import cv2
 import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load, save
@@ -29,7 +30,7 @@ from .keypoints import KEYPOINTS, Head
 from .motion import FLOW_STEPS
 from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track
 
-VERSION = 2
+VERSION = 3
 _APPLICATION = 0x4D56534E  # marks the database as a scene
 _TABLES = (
     "CREATE TABLE keyframes (frame INTEGER PRIMARY KEY, time REAL NOT NULL, data BLOB NOT NULL)",
@@ -42,6 +43,7 @@ _MAX_ROW = 200_000_000  # bytes of a keyframe after decompression
 _DAMAGE = (
     sqlite3.Error,
     zlib.error,
+    cv2.error,
     SafetensorError,
     ValueError,
     LookupError,
@@ -130,7 +132,11 @@ class Scene:
                 path.unlink(missing_ok=True)
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600))
             scene = cls(sqlite3.connect(path or "", check_same_thread=False), name, description)
-            marks = f"PRAGMA application_id = {_APPLICATION}", f"PRAGMA user_version = {VERSION}"
+            marks = (
+                "PRAGMA page_size = 1024",
+                f"PRAGMA application_id = {_APPLICATION}",
+                f"PRAGMA user_version = {VERSION}",
+            )
             scene._database.executescript(";".join([*marks, *_TABLES]))
             with scene._database:
                 scene._write_record("description", asdict(description))
@@ -291,33 +297,43 @@ def _writing(name: str) -> Iterator[None]:
 
 
 def encoded(keyframe: Keyframe) -> bytes:
-    """A keyframe as a row of a scene, without its index."""
-    arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed)}
+    """A keyframe as a row of a scene, without its index. Of `changed`, one cell in four is kept."""
+    arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed[::2, ::2])}
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
-        arrays["flows"] = np.diff(np.rint(keyframe.flows * FLOW_STEPS), axis=2, prepend=0).astype(np.int16)
+        steps, zero = np.rint(keyframe.flows * FLOW_STEPS).astype(np.int16), np.int16(0)
+        steps = np.diff(np.diff(steps, axis=1, prepend=zero), axis=2, prepend=zero)
+        # The sign goes into the lowest bit, so that the high bytes are zeros, and follow each other.
+        arrays["flows"] = np.stack([(each := (steps << 1) ^ (steps >> 15)), each >> 8]).astype(np.uint8)
     for number, each in enumerate(keyframe.detections):
-        arrays[f"cells {number}"] = np.ascontiguousarray(each.cells)
+        arrays[f"cells {number}"] = np.diff(each.cells, axis=0, prepend=np.uint8(0))
         for name in _ARRAYS:
             if getattr(each, name) is not None:
                 arrays[f"{name} {number}"] = getattr(each, name).astype(np.float16)
     detections = [{name: getattr(each, name) for name in _PLAIN} for each in keyframe.detections]
     record = json.dumps([keyframe.times, keyframe.grid, keyframe.is_fading, detections])
-    return zlib.compress(save({**arrays, "record": np.frombuffer(record.encode(), np.uint8)}))
+    compressor = zlib.compressobj(strategy=zlib.Z_RLE)
+    data = save({**arrays, "record": np.frombuffer(record.encode(), np.uint8)})
+    return compressor.compress(data) + compressor.flush()
 
 
 def decoded(index: int, data: bytes) -> Keyframe:
     """The inverse of `encoded`. Raises one of `_DAMAGE` for anything else."""
     arrays = load(zlib.decompressobj().decompress(data, _MAX_ROW))
     times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
-    changed = np.unpackbits(arrays["changed"])[: rows * columns].reshape(rows, columns).view(bool)
+    half = -(-rows // 2), -(-columns // 2)
+    changed = np.unpackbits(arrays["changed"])[: half[0] * half[1]].reshape(half)
+    changed = cv2.resize(changed, None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST)[:rows, :columns].view(bool)
     flows = arrays.get("flows")
     if flows is not None:
-        flows = flows.reshape(len(times), *flows.shape[1:3], 2).cumsum(2).astype(np.float32) / np.float32(FLOW_STEPS)
+        low, high = flows.reshape(2, len(times), *flows.shape[2:4], 2).astype(np.int32)
+        steps = (high << 7 | low >> 1) ^ -(low & 1)
+        flows = np.stack([cv2.integral(each.astype(np.float32), sdepth=cv2.CV_32F)[1:, 1:] for each in steps])
+        flows /= FLOW_STEPS
     detections = []
     for number, record in enumerate(records):
-        cells = arrays[f"cells {number}"]
-        if cells.ndim != 2 or cells.dtype != np.uint8 or cells.max() > FRINGE:
+        cells = arrays[f"cells {number}"].cumsum(0, np.uint8)
+        if cells.ndim != 2 or cells.max() > FRINGE:
             raise ValueError
         names = (name for name in _ARRAYS if f"{name} {number}" in arrays)
         floats: dict[str, Any] = {
