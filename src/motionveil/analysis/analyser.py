@@ -18,8 +18,20 @@ from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
-from .keyframes import Change, Frame, changes, frames_of, gestures, owners_of, places_of, stretches_of, unexplained
+from .keyframes import (
+    Change,
+    Frame,
+    changes,
+    differs,
+    frames_of,
+    gestures,
+    owners_of,
+    places_of,
+    stretches_of,
+    unexplained,
+)
 from .landmarks import with_colours, with_landmarks
+from .merging import separated
 from .opinion import Opinion
 from .people import PeopleFinder, joined_at_seam
 from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
@@ -92,7 +104,7 @@ class Analyser:
 
     def _live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
-        tracked = self.keyframes(clips)
+        tracked = separated(self.keyframes(clips), tuning)
         windows, firsts = fork(_with_future(summarise(tracked, summaries, tuning), tuning.look_ahead))
         for window, keyframe in zip(windows, carried((each[0] for each in firsts), summaries, tuning), strict=True):
             *_, keyframe = carried(reversed([keyframe, *window[1:]]), summaries, tuning, backwards=True)
@@ -149,8 +161,13 @@ class Analyser:
 
         # A millisecond allows for rounded times.
         seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
-        is_long = seconds > self.tuning.keyframe_seconds or len(frames) > self.every
-        is_long |= seconds > self.tuning.gesture_seconds and gestures(first.detections, last.detections)
+        is_long = len(frames) > self.every
+        is_long |= 2 * seconds > self.tuning.keyframe_seconds and gestures(first.detections, last.detections)
+        if seconds > self.tuning.keyframe_seconds and not is_long:
+            found = union([*first.detections, *last.detections], first.owners.shape[:2])
+            is_long = any(
+                differs(each.grey, first.frame.grey, self.tuning.changed_level)[found].any() for each in frames
+            )
         if not is_long and not any(check(each).is_gone for each in range(len(both))):
             order = sorted(range(1, len(frames)), key=lambda index: -np.count_nonzero(check(index).new))
             if not (index := next((each for each in order if self._may_show_more(both[each], check(each).new)), 0)):
@@ -207,7 +224,7 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
-    forwards = carried(keyed(scene.keyframes(), summaries), summaries, tuning)
+    forwards = carried(separated(keyed(scene.keyframes(), summaries), tuning), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {
         "tracks": [*tracks_of(summaries, tuning).values()],

@@ -16,6 +16,7 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator, Pose, Square
 from ..scene.keypoints import (
+    ANKLE,
     BODY,
     ELBOW,
     HANDS,
@@ -33,7 +34,7 @@ from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, Detection, cropped, has_values, slices, united, whole
 from .tracking import best_pairs
 
-_BODY_SIZE = 0.2  # of the short side, from which people get joints
+_BODY_SIZE = 24  # in pixels, from which people get joints
 _FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get landmarks
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
@@ -169,8 +170,8 @@ class _Finder:
         has_trunk = min(shares[_TORSO_AND_LEGS]) > 0.15
         of_hands = max(shares[_HAND_PART], sum(1.5 * size_of_hand(hand) ** 2 for hand in hands) / area)
         has_body = len(cells) / area + of_hands < 0.6 and (len(cells) or has_trunk)
-        is_large = max(person.cells.shape) >= _BODY_SIZE * min(self.grid)
-        for square in _body_squares(person, cells) if has_body and is_large else ():
+        is_large = max(person.cells.shape) * self.scale >= _BODY_SIZE
+        for square in _body_squares(person, cells, self.grid) if has_body and is_large else ():
             pose = self.estimator.pose(self.image, self._enlarged(square))
             joints = np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]])
             body = joints[_FACE:33, [0, 1, 3, 2]]
@@ -180,6 +181,10 @@ class _Finder:
                 is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
                 if (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1]):
                     keypoints[BODY], person = body, refined
+                    if (
+                        person.box[3] >= self.grid[0] - 1
+                    ):  # it squeezes the feet of those who are cut off into the frame
+                        keypoints[ANKLE : BODY.stop, 2] *= body[ANKLE:, 1] < self.grid[0] - 0.6 * reach_of(body)
                     head = _head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))
                     break
         head = face or (head and self._with_face(head))
@@ -189,7 +194,7 @@ class _Finder:
         return replace(person, score=score, keypoints=keypoints if keypoints.any() else None, head=found)
 
     def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
-        """Give each hand to the nearest wrist, and look for the others. Two arms never end in one hand."""
+        """Give each hand to the nearest wrist, and look for the others."""
         squares = dict(_hand_squares(person, keypoints))
         # Without joints, the left hand is the one that is further left.
         wrists = keypoints[WRIST : WRIST + 2, :2] if keypoints[BODY].any() else np.array([[0, 0], [self.grid[1], 0]])
@@ -199,9 +204,8 @@ class _Finder:
         for side, square in squares.items():
             if square.side * self.scale >= 2.5 * _HAND_SIZE and not keypoints[HANDS[side]].any():
                 hand, other = self._hand(square), keypoints[HANDS[1 - side]]
-                if hand is not None and other.any() and _is_same(hand, other):
-                    keypoints[WRIST + side, 2] = 0
-                elif hand is not None and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
+                is_own = hand is not None and not (other.any() and _is_same(hand, other))
+                if hand is not None and is_own and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
                     keypoints[HANDS[side]] = hand
 
     def _enlarged(self, square: Square) -> Square:
@@ -291,7 +295,7 @@ def _pieces(person: Detection, parts: Sequence[int]) -> Iterator[Float32Array]:
         yield _points(numbers == index + 1, person)
 
 
-def _body_squares(person: Detection, head: Float32Array) -> list[Square]:
+def _body_squares(person: Detection, head: Float32Array, grid: tuple[int, int]) -> list[Square]:
     """Squares in which somebody may be upright, the likeliest first. head: its cells (n, 2)."""
     size, height = max(person.cells.shape), 7.5 * float(np.sqrt(len(head)))
     upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
@@ -300,7 +304,8 @@ def _body_squares(person: Detection, head: Float32Array) -> list[Square]:
     angle = float(np.rint(_angle(head.mean(0) - _points(person.silhouette, person).mean(0)) / (np.pi / 2)) * np.pi / 2)
     # The network expects the hips in the middle, even if they are outside the frame.
     cut_off = Square(head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)]), height, angle)
-    return [cut_off] * (height > 1.5 * size) + [upright._replace(angle=angle)] + [upright] * (angle != 0)
+    is_cut_off = height > (1.15 if not angle and person.box[3] >= grid[0] - 1 else 1.5) * size
+    return [cut_off] * is_cut_off + [upright._replace(angle=angle)] + [upright] * (angle != 0)
 
 
 def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[int, Square]]:

@@ -76,6 +76,14 @@ class Opinion(NamedTuple):
         fields: Any = (each[slices(window)] for each in self)
         return Opinion(*fields)
 
+    def renewed(self, new: Opinion, window: Box) -> Opinion:
+        """A copy with a new opinion on a window."""
+        fields: Any = (each.copy() for each in self)
+        opinion = Opinion(*fields)
+        for old, each in zip(opinion.within(window), new, strict=True):
+            old[:] = each
+        return opinion
+
     def with_close_look(self, close: Opinion, window: Box, box: Box) -> Opinion:
         """A copy with the opinion on a window, in a box inside it. Whom the first look saw clearly, it keeps."""
         fields: Any = (each.copy() for each in self)

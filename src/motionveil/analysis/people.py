@@ -31,7 +31,7 @@ from ..scene.scene import (
 )
 from .opinion import Opinion
 
-PATCHES, _QUICK_PATCHES = 448, 220  # of a thorough look of DINOv2 at a whole frame, and of one in between
+PATCHES, _QUICK_PATCHES = 448, 220  # of a look of DINOv2 at a whole frame, and at most at a place in doubt
 _STALE = 0.02  # share of a place that must look different for DINOv2 to look at it again
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
@@ -47,6 +47,7 @@ _OWNED = 0.03  # least share of a cell for its owner
 _SPAN = (2.5, 5.0)  # their lengths in patches from which that weight rises, and at which it is reached
 _TURNED = 0.25  # share of the people in a frame that must be turned, for the segmenter to look at all of it turned
 _CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segmenter misses
+_FAINT = 0.3  # bound from which a cell beside somebody uncertain is covered
 _APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
 _PART, _HEAD_GAIN = 0.35, 1.5  # cosine from which the segmenter names the part, and the factor in favour of heads
@@ -96,15 +97,19 @@ class PeopleFinder:
         side = min(self.side, round(_MAX_ZOOM * min(frame.shape[:2])))
         segment = cache(lambda turn: self._segment(frame, whole(grid), turn, side))
         found, seen = self._everybody(segment, opinion, patches) if opinion else ([], np.zeros(grid, bool))
-        if opinion is None or _is_in_doubt(found, seen, places, opinion.is_stale):
-            for count in dict.fromkeys([patches] if is_thorough else [min(patches, _QUICK_PATCHES), patches]):
-                opinion = self._opinion(frame, whole(grid), count)
-                found, _ = self._everybody(segment, opinion, count)
-                if not _is_lost(found, places, grid):
-                    break
-            assert opinion is not None
+        window = whole(grid) if opinion is None else _in_doubt(found, seen, places, opinion.is_stale)
+        if window is not None:
+            if opinion is None:
+                opinion = self._opinion(frame, window, patches)
+            else:
+                count = min(_QUICK_PATCHES, round(2 * patches * area(window) / seen.size))
+                opinion = opinion.renewed(self._opinion(frame, window, max(4, count)), window)
+                patches = min(patches, count * seen.size // area(window) + 1)
+            found, _ = self._everybody(segment, opinion, patches)
             if (second := self._reconsidered(frame, segment(0).boxes, found, opinion)) is not opinion:
-                opinion, found = second, self._everybody(segment, second, count)[0]
+                opinion, found = second, self._everybody(segment, second, patches)[0]
+        assert opinion is not None
+        found = [_with_room(each, opinion) for each in found]
         small = [each for each in found if _is_small(each.box, grid)]
         found, looked = [each for each in found if each not in small], np.zeros((0, 4), np.float32)
         for box in [*(each.box for each in small), *places, *(self._distant(frame) if is_thorough else ())]:
@@ -220,24 +225,22 @@ def _is_small(box: Box, grid: tuple[int, ...]) -> bool:
     return max(box[2] - box[0], box[3] - box[1]) < _SMALL * min(grid)
 
 
-def _is_in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], is_stale: UInt8Array) -> bool:
-    """Whether an opinion from other frames is not enough. Flow can misplace it where the picture has changed.
+def _in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], is_stale: UInt8Array) -> Box | None:
+    """The window in which an opinion from other frames is not enough; None if there is none.
 
-    There, it may neither overrule the segmenter, nor vouch for anybody large of whom the segmenter is unsure.
+    Where the picture has changed, flow can misplace it. There it may neither overrule the segmenter, nor vouch for
+    anybody large of whom the segmenter is unsure.
     """
     grid = seen.shape[0], seen.shape[1]
     certain = np.array([each.box for each in found if each.score >= _CERTAIN], np.float32).reshape(-1, 4)
     large = (box for box in (*places, *(each.box for each in found)) if not _is_small(box, grid))
-    unsure = (grown(box, 0, grid) for box in large if box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1)
-    overruled = seen & ~union(found, grid)
-    is_overruled = overruled.mean() > 1 / PATCHES and is_stale[overruled].mean() > _STALE
-    return is_overruled or any(box and is_stale[slices(box)].mean() > _STALE for box in unsure)
-
-
-def _is_lost(found: Sequence[Detection], places: Sequence[Box], grid: tuple[int, int]) -> bool:
-    """Whether somebody large is expected, and next to nobody is found."""
-    expected = max((area(box) for box in places if not _is_small(box, grid)), default=0)
-    return sum(area(each.box) for each in found) < expected / 2
+    unsure = (box for box in large if box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1)
+    doubtful = seen & ~union(found, grid)
+    doubtful &= doubtful.mean() > 1 / PATCHES and is_stale[doubtful].mean() > _STALE
+    for box in filter(None, (grown(each, 0, grid) for each in unsure)):
+        doubtful[slices(box)] |= is_stale[slices(box)].mean() > _STALE
+    rows, columns = imaging.box_of(doubtful, min(grid) // 6)
+    return (columns.start, rows.start, columns.stop, rows.stop) if doubtful.any() else None
 
 
 def _crop(frame: UInt8Array, window: Box) -> UInt8Array:
@@ -315,6 +318,17 @@ def _with_unclaimed(
             else:
                 people.append(new)
     return people
+
+
+def _with_room(person: Detection, opinion: Opinion) -> Detection:
+    """The outline of somebody whom DINOv2 sees, and the segmenter hardly, is known only to half a patch."""
+    room = (opinion.person.size / PATCHES) ** 0.5 / 2
+    box = grown(person.box, int(room) + 1, opinion.grid)
+    if box is None or person.score >= _CERTAIN or _is_small(person.box, opinion.grid):
+        return person
+    near = imaging.distance_transform(person.within(box) == 0) <= room
+    more = cropped((near & (opinion.bound[slices(box)] >= _FAINT)) * np.uint8(FRINGE), box, 0.0)
+    return person if more is None else united(person, more)
 
 
 def _extended(person: Detection, more: Detection) -> Detection:

@@ -11,8 +11,7 @@ class Tuning:
     """
 
     # Keyframes
-    keyframe_seconds: float = 0.2  # longest time between keyframes
-    gesture_seconds: float = 0.1  # the same while hands move
+    keyframe_seconds: float = 0.2  # longest time between keyframes while anybody moves; half of it for hands
     thorough_seconds: float = 0.8  # longest time between looks of DINOv2 and at full resolution
     unexplained_level: int = 28  # difference from both neighbouring keyframes that makes a frame a keyframe
     unexplained_share: float = 0.02  # share of a frame that, if unexplained, gets a glance as a whole
@@ -38,6 +37,7 @@ class Tuning:
     rival_colours: float = 0.9  # similarity of people from which `other_colours` would not reveal an exchange
     similar_colours: float = 0.7  # similarity of people at different times who may be the same
     other_colours: float = 0.05  # by which a detection must fit another track better, to be in doubt
+    merged_share: float = 0.6  # of two people that a detection must show, to be divided between them
     gap_seconds: float = 1.0  # longest gap in a track that is bridged
     unchanged_share: float = 0.5  # of a missed person's place that must be unchanged for them to be still there
     abrupt_share: float = 0.6  # of their place that, if it changes in a single frame, means that they are gone

@@ -148,9 +148,10 @@ def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
 
 def _hand(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
     """The palm with its forearm, and each finger, from back to front."""
-    at, width, depths = _points(hand), 0.118 * size_of_hand(hand), hand[:, 3].tolist()
+    at, width, depths = _points(hand), 0.124 * size_of_hand(hand), hand[:, 3].tolist()
     palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
     palm.append(Stroke([at[0], at[1], at[2], (at[2] + at[5]) / 2], [1.9 * width, 1.8 * width, 1.3 * width, width]))
+    palm.append(Stroke([at[1], at[5], at[17]], [1.8 * width, 1.3 * width, 1.2 * width]))
     groups = [(depths[9] + width, [forearm, *palm])]
     for finger in FINGERS:
         joints = finger[1 + (finger[1] == 1) :]

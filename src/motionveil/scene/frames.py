@@ -16,6 +16,7 @@ from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, sha
 from .storage import Scene
 
 _HAND, _ARM = (1 + BODY_PARTS.index(name) for name in ("hand", "arm"))
+_SMALL = 48  # length in cells below which flow is too coarse to move a detection
 
 
 @dataclass(frozen=True, eq=False)
@@ -42,7 +43,7 @@ class Subject:
             return None
         cells = [(each := view.within(box)) * has_values(each, parts) for view in self.views]
         first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))
-        share = self.weights[0] / sum(self.weights)
+        share = max(0.55, self.weights[0] / sum(self.weights))  # halfway, the first view prevails
         shares = cv2.addWeighted(first, share, last, 1 - share, 0, dtype=cv2.CV_32F)
         if shares.max() <= 0.5:
             return None
@@ -111,19 +112,30 @@ def frame_at(scene: Scene, time: float) -> SceneFrame:
 def _between(sides: Sequence[tuple[Keyframe, Float32Array, float]]) -> list[Subject]:
     """The subjects in a frame, given both keyframes with the flow to them and their weights."""
     views = defaultdict[int, list[tuple[Detection, float]]](list)
+    known = {each.track for each in sides[0][0].detections} & {each.track for each in sides[1][0].detections}
     for keyframe, flow, weight in sorted(sides, key=lambda side: -side[2]):
         for each in keyframe.detections:
-            views[each.track].append((each if each.label == AREA else moved(each, flow, keyframe.grid), weight))
+            stays = each.label == AREA or (each.track in known and _is_small(each))
+            views[each.track].append((each if stays else moved(each, flow, keyframe.grid), weight))
     return [subject for pairs in views.values() for subject in _aligned(Subject(*zip(*pairs, strict=True)))]
 
 
+def _is_small(detection: Detection) -> bool:
+    return max(detection.cells.shape) < _SMALL
+
+
 def _aligned(subject: Subject) -> list[Subject]:
-    """Flow fails for whatever is small and fast. If two views hardly overlap, the subject is between them."""
+    """Flow fails for whatever is small or fast. If two views are small, or hardly overlap, it is between them."""
     if len(subject.views) == 1:
         return [subject]
     (one, two), (_, share) = subject.views, subject.weights
-    if 2 * shared_cells(one, two) >= min(np.count_nonzero(one.cells), np.count_nonzero(two.cells)):
+    is_apart = 2 * shared_cells(one, two) < min(np.count_nonzero(one.cells), np.count_nonzero(two.cells))
+    if not (is_apart or (_is_small(one) and _is_small(two))):
         return [subject]
     step = np.subtract(two.box, one.box).reshape(2, 2).mean(0)
-    between = Subject([one.shifted(*(share * step)), two.shifted(*((share - 1) * step))], subject.weights)
-    return [between, replace(subject, weights=(0.0, 0.0))]
+    # Landmarks are interpolated anyway.
+    views = [
+        replace(each.shifted(*(factor * step)), keypoints=each.keypoints, head=each.head)
+        for each, factor in ((one, share), (two, share - 1))
+    ]
+    return [replace(subject, views=views), replace(subject, weights=(0.0, 0.0))][: 1 + is_apart]

@@ -1,0 +1,60 @@
+"""People do not merge: a detection that has grown by somebody who is missing is divided between the two."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+
+import numpy as np
+
+from .. import imaging
+from .._core.types import Mask
+from ..scene.keypoints import VISIBLE
+from ..scene.motion import displacements, shift_of
+from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, shared_cells
+from .tuning import Tuning
+
+
+def separated(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield tracked keyframes in which those who touch have a silhouette each. No cell loses its cover or an owner."""
+    before: dict[int, Detection] = {}
+    for keyframe in keyframes:
+        found = {each.track: each for each in keyframe.detections}
+        lost = [key for key, each in before.items() if key not in found and each.score >= tuning.convincing]
+        if lost and found and keyframe.flows is not None:
+            flow = displacements(keyframe.flows)[1][0]
+            expected = {key: each.shifted(*shift_of(each, flow, keyframe.grid)) for key, each in before.items()}
+            for key in lost:
+                found |= _divided(expected[key], found, expected, tuning)
+        before = {key: each for key, each in found.items() if each.label == PERSON}
+        yield replace(keyframe, detections=tuple(found.values()))
+
+
+def _divided(
+    lost: Detection, found: Mapping[int, Detection], expected: Mapping[int, Detection], tuning: Tuning
+) -> dict[int, Detection]:
+    """Somebody who is lost, and the detection in which they are, by their tracks; empty if they are in none."""
+    host = max(found.values(), key=lambda each: shared_cells(each, lost))
+    if host.track not in expected:
+        return {}
+    own, theirs = (~np.isin(each.within(host.box), (0, FRINGE)) for each in (expected[host.track], lost))
+    is_theirs = host.silhouette & (imaging.distance_transform(~theirs) < imaging.distance_transform(~own))
+    piece, rest = cropped(host.cells * is_theirs, host.box, lost.score), host.silhouette & ~is_theirs
+    shares = is_theirs.sum() / max(1, lost.silhouette.sum()), rest.sum() / max(1, own.sum())
+    if piece is None or not tuning.merged_share <= min(shares) <= max(shares) <= 1 / tuning.merged_share:
+        return {}
+    # The host keeps these cells as fringe, so that doubt about their owner means covered.
+    pair = replace(piece, track=lost.track), replace(host, cells=np.where(is_theirs, np.uint8(FRINGE), host.cells))
+    return {each.track: _with_landmarks(each, host, mask) for each, mask in zip(pair, (is_theirs, rest), strict=True)}
+
+
+def _with_landmarks(person: Detection, host: Detection, mask: Mask) -> Detection:
+    """Give somebody those landmarks of a host that lie in their part (h, w) of its box."""
+
+    def are_inside(points: np.ndarray) -> bool:
+        columns, rows = (points[:, :2] - host.box[:2]).clip(0, np.array(mask.shape[::-1]) - 1).astype(int).T
+        return bool(mask[rows, columns].sum() > 0.7 * host.silhouette[rows, columns].sum())
+
+    has_keypoints = host.keypoints is not None and are_inside(host.keypoints[host.keypoints[:, 2] >= VISIBLE])
+    has_head = host.head is not None and are_inside(host.head[None])
+    return replace(person, keypoints=host.keypoints if has_keypoints else None, head=host.head if has_head else None)
