@@ -20,9 +20,13 @@ from ..scene.keypoints import (
     BODY,
     ELBOW,
     HANDS,
+    HEEL,
+    HIP,
     INDEX,
     KEYPOINTS,
+    KNEE,
     PINKY,
+    TOE,
     VISIBLE,
     WRIST,
     Head,
@@ -38,10 +42,11 @@ _BODY_SIZE = 24  # in pixels, from which people get joints
 _FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get landmarks
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
+_TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
 _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a head
 _FACE = 11  # the number of joints of the pose network that lie in the face
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
-_FACE_PART, _HAND_PART, _ARM_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm"))
+_FACE_PART, _HAND_PART, _ARM_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
 
@@ -170,21 +175,13 @@ class _Finder:
         has_trunk = min(shares[_TORSO_AND_LEGS]) > 0.15
         of_hands = max(shares[_HAND_PART], sum(1.5 * size_of_hand(hand) ** 2 for hand in hands) / area)
         has_body = len(cells) / area + of_hands < 0.6 and (len(cells) or has_trunk)
-        is_large = max(person.cells.shape) * self.scale >= _BODY_SIZE
-        for square in _body_squares(person, cells, self.grid) if has_body and is_large else ():
-            pose = self.estimator.pose(self.image, self._enlarged(square))
-            joints = np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]])
-            body = joints[_FACE:33, [0, 1, 3, 2]]
-            is_seen = pose.confidence > 0.5 and _is_in_proportion(body, face, hands)
-            if is_seen and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], person) >= _FITTING:
-                refined, iou = self._refined(person, others, pose, square)
+        if has_body and max(person.cells.shape) * self.scale >= _BODY_SIZE:
+            for joints, refined, iou in self._poses(person, cells, others):
                 is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
-                if (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1]):
-                    keypoints[BODY], person = body, refined
-                    if (
-                        person.box[3] >= self.grid[0] - 1
-                    ):  # it squeezes the feet of those who are cut off into the frame
-                        keypoints[ANKLE : BODY.stop, 2] *= body[ANKLE:, 1] < self.grid[0] - 0.6 * reach_of(body)
+                body = joints[_FACE:33, [0, 1, 3, 2]]
+                agrees = (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1])
+                if agrees and _is_in_proportion(body, face, hands):
+                    keypoints[BODY], person = _with_true_legs(body, person, self.grid), refined
                     head = _head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))
                     break
         head = face or (head and self._with_face(head))
@@ -192,6 +189,20 @@ class _Finder:
         found = None if head is None else np.array(head, np.float32)
         score = max(person.score, _CONFIRMED) if face is not None or keypoints[BODY.stop :].any() else person.score
         return replace(person, score=score, keypoints=keypoints if keypoints.any() else None, head=found)
+
+    def _poses(
+        self, person: Detection, head: Float32Array, others: Sequence[Detection]
+    ) -> Iterator[tuple[Float32Array, Detection, float]]:
+        """Yield joints (35, 4) that lie on somebody, and the results of `_refined`. head: its cells (n, 2)."""
+        squares, has_tried = _body_squares(person, head, self.grid), False
+        while squares:
+            pose = self.estimator.pose(self.image, self._enlarged(square := squares.pop(0)))
+            joints = np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]])
+            if pose.confidence > 0.5 and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], person) >= _FITTING:
+                yield joints, *self._refined(person, others, pose, square)
+            if pose.confidence > 0.5 and not squares and not has_tried:  # the network proposes a better square
+                hips, upwards = joints[33, :2], joints[34, :2] - joints[33, :2]
+                squares, has_tried = [Square(hips, 2.5 * float(np.linalg.norm(upwards)) + 1, _angle(upwards))], True
 
     def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
         """Give each hand to the nearest wrist, and look for the others."""
@@ -280,6 +291,18 @@ def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[F
     return fits_face and all(size_of_hand(hand) < 0.8 * reach for hand in hands)
 
 
+def _with_true_legs(joints: Float32Array, person: Detection, grid: tuple[int, int]) -> Float32Array:
+    """Joints (22, 4) whose legs count as unseen where the silhouette goes on beyond them, or leaves the frame."""
+    joints, reach = joints.copy(), reach_of(joints)
+    legs = _points(person.cells[::2, ::2] == _LEG_PART, replace(person, left=0, top=0)) * 2 + person.box[:2]
+    bones = np.linspace(joints[HIP:HEEL, :2], joints[KNEE:TOE, :2], 4).reshape(-1, 1, 2)
+    if len(legs) and (np.linalg.norm(bones - legs, axis=2).min(0) > 0.6 * reach).mean() > 0.25:
+        joints[KNEE:, 2] = 0
+    if person.box[3] >= grid[0] - 1:
+        joints[ANKLE:, 2] *= joints[ANKLE:, 1] < grid[0] - 0.6 * reach
+    return joints
+
+
 def _angle(upwards: Float32Array) -> float:
     return float(np.arctan2(upwards[0], -upwards[1]))
 
@@ -299,7 +322,7 @@ def _body_squares(person: Detection, head: Float32Array, grid: tuple[int, int]) 
     """Squares in which somebody may be upright, the likeliest first. head: its cells (n, 2)."""
     size, height = max(person.cells.shape), 7.5 * float(np.sqrt(len(head)))
     upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
-    if not len(head):
+    if not len(head) or size < _TURNED * min(grid):
         return [upright]
     angle = float(np.rint(_angle(head.mean(0) - _points(person.silhouette, person).mean(0)) / (np.pi / 2)) * np.pi / 2)
     # The network expects the hips in the middle, even if they are outside the frame.

@@ -109,7 +109,6 @@ class PeopleFinder:
             if (second := self._reconsidered(frame, segment(0).boxes, found, opinion)) is not opinion:
                 opinion, found = second, self._everybody(segment, second, patches)[0]
         assert opinion is not None
-        found = [_with_room(each, opinion) for each in found]
         small = [each for each in found if _is_small(each.box, grid)]
         found, looked = [each for each in found if each not in small], np.zeros((0, 4), np.float32)
         for box in [*(each.box for each in small), *places, *(self._distant(frame) if is_thorough else ())]:
@@ -117,7 +116,7 @@ class PeopleFinder:
                 looked = np.vstack([looked, np.array(box, np.float32)])
                 people, opinion = self._close_look(frame, box, opinion, may_ask=is_thorough)
                 found = _merged(found, people)
-        found = _merged(found, [each for each in small if each.score >= _SURE])
+        found = [_with_room(each, opinion) for each in _merged(found, [each for each in small if each.score >= _SURE])]
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= _CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
@@ -321,13 +320,13 @@ def _with_unclaimed(
 
 
 def _with_room(person: Detection, opinion: Opinion) -> Detection:
-    """The outline of somebody whom DINOv2 sees, and the segmenter hardly, is known only to half a patch."""
-    room = (opinion.person.size / PATCHES) ** 0.5 / 2
-    box = grown(person.box, int(room) + 1, opinion.grid)
-    if box is None or person.score >= _CERTAIN or _is_small(person.box, opinion.grid):
+    """Of somebody uncertain, the segmenter often has only a part. Cover half a patch more, unless DINOv2 objects."""
+    room = min((opinion.person.size / PATCHES) ** 0.5 / 2, max(person.cells.shape) / 6)
+    box, is_small = grown(person.box, int(room) + 1, opinion.grid), _is_small(person.box, opinion.grid)
+    if box is None or person.score >= (_SURE if is_small else _CERTAIN):
         return person
     near = imaging.distance_transform(person.within(box) == 0) <= room
-    more = cropped((near & (opinion.bound[slices(box)] >= _FAINT)) * np.uint8(FRINGE), box, 0.0)
+    more = cropped((near & (is_small | (opinion.bound[slices(box)] >= _FAINT))) * np.uint8(FRINGE), box, 0.0)
     return person if more is None else united(person, more)
 
 

@@ -183,7 +183,7 @@ def _body(
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         window.fill(colours, _below_waist(part([_LEG]), whole, window), outfit.trousers)
     if pose.sides:
-        shape = _fitted(shape, pose, window)
+        shape = _fitted(shape, part([_LEG] * (min(side.seen for side in pose.sides) < 3)), pose, window)
         _dress(colours, pose, outfit, window)
     elif (of_hands := part([_HAND])).sum() > 0.2 * whole.sum():  # lesser patches come and go
         skin = blurred(of_hands, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)
@@ -215,8 +215,11 @@ def _below_waist(legs: UInt8Array, whole: UInt8Array, window: Window) -> list[co
     return [window.origin + each / window.scale for each in corners]
 
 
-def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
-    """A silhouette without bags and forearms, and with whole upper arms and legs where it has any trace of them."""
+def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+    """A silhouette without bags and forearms, and with whole upper arms and legs where it has any trace of them.
+
+    kept: what stays in any case. It is painted over.
+    """
     (one, two), (neck, hips), stroke = pose.sides, pose.spine, pose.stroke
     strokes = [stroke([one.arm[0], 1.1 * neck - 0.1 * hips, two.arm[0]], [0.22] * 3)]
     strokes.append(stroke([0.8 * neck + 0.2 * hips, hips], (0.5, 0.5)))
@@ -224,7 +227,7 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
         radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
         strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))
         strokes.append(stroke(side.arm[:2], (0.26, 0.15)) if side.opacity else stroke(side.arm, [0.33] * 4))
-    envelope, arms = window.mask(strokes), [each.arm for each in pose.sides if each.opacity > 0.5]
+    envelope, arms = window.paint(kept, strokes), [each.arm for each in pose.sides if each.opacity > 0.5]
     # Between keyframes, the two views of a fast leg do not overlap.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
     shape = cv2.max(shape, legs * (cv2.blur(shape, (int(0.5 * pose.reach * window.scale) + 1,) * 2) > 20))

@@ -33,7 +33,7 @@ def head_of(person: Silhouette) -> Head | None:
     *_, width, height, area = stats[number]
     if not number or area < max(3.0, 0.012 * size**2, 0.33 * max(width, height) ** 2):
         return None
-    centre, radius = centres[number], 0.45 * float(np.sqrt(area))
+    centre, radius = centres[number], max(0.45 * float(np.sqrt(area)), 0.1 * size)
     body = np.argwhere((person.shares > 0.5) & ~is_head)[::4, ::-1] - centre
     down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
     share = float((person.parts[numbers == number] == _HAIR_PART).mean())
