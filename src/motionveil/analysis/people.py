@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, cached_property, reduce
+from itertools import product
 
 import numpy as np
 
@@ -41,6 +42,7 @@ _SMALL, _MEDIUM = 0.2, 0.4  # of the short side: people who always get a close l
 _CROP, _CROP_PATCHES, _CONTEXT = 128, 81, 1.7  # a close look: pixels, patches, and its side relative to the person
 _GLANCE = 160  # short side of a glance at a large place, in pixels
 _SMALLEST, _DETAIL = 40, 1080  # height of people whom the segmenter finds, and its usual short side at full resolution
+_TILE = 768, 1408  # the short and the long side of the largest input of the segmenter, in pixels
 _MAX_ZOOM = 2.5  # by which whole frames are enlarged for a network
 _TRUST = 0.85  # weight of DINOv2's veto, for people who span enough of its patches
 _OWNED = 0.03  # least share of a cell for its owner
@@ -181,7 +183,15 @@ class PeopleFinder:
         if self.smallest_person is not None:
             side = min(round(min(height, width) * _SMALLEST / self.smallest_person), 4 * _DETAIL)
         side = max(side, min(self.side * 3 // 2, round(_MAX_ZOOM * min(height, width))))
-        boxes = self.segmenter(frame, _HINT, side).boxes[:, :4] * grid[0] / height
+        zoom, found = side / min(height, width), []
+        # Tiles bound the memory.
+        for rows, columns in product(
+            *map(_tiles, (height, width), np.divide(sorted(_TILE, reverse=height > width), zoom))
+        ):
+            tile = frame[rows, columns]
+            boxes = self.segmenter(tile, _HINT, round(zoom * min(tile.shape[:2]))).boxes
+            found.append(boxes[:, :4] + (columns.start, rows.start) * 2)
+        boxes = np.vstack(found) * grid[0] / height
         boxes = boxes[(boxes[:, 2:] - boxes[:, :2]).max(1, initial=0) < _MEDIUM * min(grid)]
         return [(left, top, right + 1, bottom + 1) for left, top, right, bottom in boxes.astype(int).tolist()]
 
@@ -206,6 +216,13 @@ class PeopleFinder:
             people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
             opinion = opinion if people else opinion.without(inside)
         return people, opinion
+
+
+def _tiles(length: int, most: float) -> list[slice]:
+    """Equal pieces of a length, of about `most` at most, which overlap by a tenth."""
+    count = int(np.ceil(length / most))
+    size = length / (0.9 * count + 0.1)
+    return [slice(round(0.9 * size * index), round(0.9 * size * index + size)) for index in range(count)]
 
 
 def _window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:

@@ -35,7 +35,9 @@ class PersonClassifier:
     """Tells people from things, in any pose and orientation. threads: see `load_network`."""
 
     def __init__(self, *, threads: int | None = None) -> None:
-        self._trunk = load_network(FileSource.read(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True), threads=threads)
+        self._trunk = load_network(
+            FileSource.read(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True, compact=True), threads=threads
+        )
         self._head = load_network(FileSource.read(HEAD_PATH, dynamic=True), threads=threads)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:

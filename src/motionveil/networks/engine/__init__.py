@@ -55,6 +55,7 @@ class FileSource:
     data: bytes
     outputs: tuple[str, ...] = ()  # names of values to return instead of the network's own outputs
     dynamic: bool = False  # compile it once for all input sizes, which runs a little slower
+    compact: bool = False  # keep 8-bit matrices as they are in memory, which changes the last digits of results
 
     @property
     def name(self) -> str:
@@ -65,12 +66,12 @@ class FileSource:
         return hashlib.sha256(self.data).hexdigest()
 
     @classmethod
-    def read(cls, path: Path, outputs: tuple[str, ...] = (), *, dynamic: bool = False) -> Self:
+    def read(cls, path: Path, outputs: tuple[str, ...] = (), *, dynamic: bool = False, compact: bool = False) -> Self:
         """Read a file. Raises WeightsError if that fails."""
         if path.exists() and not path.is_file():
             raise WeightsError(f"{path} is not a file; give a network in ONNX format")
         try:
-            return cls(path, path.read_bytes(), outputs, dynamic)
+            return cls(path, path.read_bytes(), outputs, dynamic, compact)
         except OSError as error:
             raise WeightsError(f"{path} cannot be read ({error.strerror}); reinstall motionveil") from error
 

@@ -65,6 +65,8 @@ class OpenVINONetwork:
         hints["ENABLE_CPU_PINNING"] = False  # otherwise several processes crowd onto the first cores
         if self._is_dynamic:
             hints["CPU_RUNTIME_CACHE_CAPACITY"] = _MAX_KERNELS
+        if isinstance(source, FileSource) and source.compact:
+            hints["DYNAMIC_QUANTIZATION_GROUP_SIZE"] = 0  # arithmetic stays in floats on all processors
         if limits := [limit for limit in (threads, thread_limit()) if limit]:
             hints["INFERENCE_NUM_THREADS"] = min(limits)
         self._lock = threading.Lock()
@@ -119,6 +121,8 @@ class OpenVINONetwork:
             model = self._read_file(self._source)
             if _saturates():
                 _limit_weights(model)
+            if self._source.compact:
+                _group_by_rows(model)
         shapes = (shape or list(model.input(index).partial_shape)[1:] for index, (shape, _) in enumerate(inputs))
         model.reshape({index: [1, *shape] for index, shape in enumerate(shapes)})
         return model
@@ -150,6 +154,19 @@ def _converted(source: ModuleSource, inputs: Inputs) -> Any:
             # Without the default check, which runs the module repeatedly.
             traced = torch.jit.trace(module, zeros, check_trace=False)
             return openvino.convert_model(traced, example_input=zeros)
+
+
+def _group_by_rows(model: Any) -> None:
+    """Give 8-bit matrices and their scales the shape (rows, groups, n), in which OpenVINO does not unpack them."""
+    operations = import_module("openvino.opset13")
+    for reshape in (each for each in model.get_ops() if each.get_type_name() == "Reshape"):
+        scaled = reshape.input_value(0).get_node()
+        if scaled.get_type_name() == "Multiply" and scaled.input_value(0).get_node().get_type_name() == "Convert":
+            for port in (scaled.input_value(0).get_node().input(0), scaled.input(1)):
+                values = port.get_source_output().get_node().data
+                grouped = values.reshape(reshape.output(0).shape[0], -1, values.shape[-1])
+                port.replace_source_output(operations.constant(grouped).output(0))
+    model.validate_nodes_and_infer_types()
 
 
 # The cache
