@@ -142,7 +142,7 @@ class _Finder:
     def with_hands(self, people: Sequence[Detection]) -> tuple[list[Detection], list[list[Float32Array]]]:
         """Give each large hand (21, 4) to the person on whom it lies. Returns the people, and up to two hands of each.
 
-        A hand that lies on nobody is somebody whom the other networks missed.
+        A hand that lies on nobody may be somebody whom the other networks missed. It is covered, but not drawn.
         """
         people, hands = [*people], [list[Float32Array]() for _ in people]
         if all(each.silhouette.sum() * self.scale**2 < (4 * _HAND_SIZE) ** 2 for each in people):
@@ -156,9 +156,9 @@ class _Finder:
             if max(shares) >= 0.5 and len(own := hands[int(np.argmax(shares))]) < 2:
                 own.append(hand)
             elif max(shares) < 0.5 and (
-                new := cropped(_outline(hand, self.grid) * np.uint8(_HAND_PART), whole(self.grid), 0.3)
+                new := cropped(_outline(hand, self.grid) * np.uint8(FRINGE), whole(self.grid), 0.3)
             ):
-                people, hands = [*people, new], [*hands, [hand]]
+                people, hands = [*people, new], [*hands, []]
         return people, hands
 
     def described(
