@@ -1,8 +1,10 @@
 """Time and memory of whole processes, side by side: ``python -m scripts.speed CLIP… [--other COMMAND]…``.
 
 Each clip is analysed, rendered from its scene, and transcoded by FFmpeg, in turns; the medians are summed over all
-clips. --other adds a command, such as ``"deface {clip} -o {output}"``. --jobs adds analyses with so many workers, as
-processes and on Ray; their wall time is what counts, as the processor time of workers is not always included.
+clips. --other adds a command, such as ``"deface {clip} -o {output}"``.
+
+With --jobs, clips are only analysed: by one worker, and by so many, as processes and on Ray. Each worker has one
+thread. The wall time is what counts, as the processor time of workers is not always included.
 """
 
 import argparse
@@ -16,6 +18,8 @@ from pathlib import Path
 
 import numpy as np
 
+from motionveil import Scene
+
 ANALYSE = "{python} -m motionveil analyse {clip} -o {scene} --overwrite"
 COMMANDS = {
     "analyse": ANALYSE,
@@ -24,8 +28,9 @@ COMMANDS = {
 }
 
 
-def measured(command: str, **names: object) -> tuple[float, float, float]:
+def measured(command: str, clip: Path, folder: Path) -> tuple[float, float, float]:
     """Processor seconds, wall seconds, and peak megabytes."""
+    names = {"python": sys.executable, "clip": clip.resolve(), "scene": folder / "a.scene", "output": folder / "a.mp4"}
     arguments, start = [word.format(**names) for word in shlex.split(command)], time.perf_counter()
     process = subprocess.Popen(
         arguments, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
@@ -36,6 +41,29 @@ def measured(command: str, **names: object) -> tuple[float, float, float]:
     return usage.ru_utime + usage.ru_stime, time.perf_counter() - start, usage.ru_maxrss / 1e3
 
 
+def compare_commands(options: argparse.Namespace, folder: Path) -> None:
+    commands, medians = COMMANDS | {each.partition(" {")[0]: each for each in options.other}, []
+    for clip in options.clips:
+        runs = [[measured(each, clip, folder) for each in commands.values()] for _ in range(options.repeats)]
+        medians.append(np.median(runs, 0))
+        print(clip.name, *(f"{each[0]:.1f} s, {each[2]:.0f} MB;" for each in medians[-1]), flush=True)
+    totals = dict(zip(commands, np.sum(medians, 0), strict=True))
+    print("| | processor seconds | relative to FFmpeg | wall seconds | peak MB |\n|---|--:|--:|--:|--:|")
+    for (name, (processor, wall, _)), peak in zip(totals.items(), np.max(medians, 0)[:, 2], strict=True):
+        print(f"| {name} | {processor:.0f} | {processor / totals['ffmpeg'][0]:.1f} | {wall:.0f} | {peak:.0f} |")
+
+
+def compare_workers(options: argparse.Namespace, folder: Path) -> None:
+    print("| | wall seconds | peak MB of a process | people | MB of the scene |\n|---|--:|--:|--:|--:|")
+    for clip in options.clips:
+        for jobs in ("--jobs 1", f"--jobs {options.jobs}", f"--jobs {options.jobs} --cluster local"):
+            command = f"env MOTIONVEIL_THREADS=1 {ANALYSE} {jobs}"
+            _, wall, peak = np.median([measured(command, clip, folder) for _ in range(options.repeats)], 0)
+            with Scene.open(file := folder / "a.scene") as scene:
+                size = file.stat().st_size / 1e6
+                print(f"| {jobs} | {wall:.0f} | {peak:.0f} | {len(scene.tracks)} | {size:.1f} |", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clips", nargs="+", type=Path)
@@ -43,19 +71,8 @@ def main() -> None:
     parser.add_argument("--jobs", type=int)
     parser.add_argument("--repeats", type=int, default=3)
     options = parser.parse_args()
-    commands, medians = COMMANDS | {each.partition(" {")[0]: each for each in options.other}, []
-    for more in (f"--jobs {options.jobs}", f"--jobs {options.jobs} --cluster local") if options.jobs else ():
-        commands[f"analyse {more}"] = f"{ANALYSE} {more}"
-    for clip in options.clips:
-        with tempfile.TemporaryDirectory() as folder:
-            names = {"python": sys.executable, "clip": clip, "scene": f"{folder}/a.scene", "output": f"{folder}/a.mp4"}
-            runs = [[measured(each, **names) for each in commands.values()] for _ in range(options.repeats)]
-        medians.append(np.median(runs, 0))
-        print(clip.name, *(f"{each[0]:.1f} s, {each[2]:.0f} MB;" for each in medians[-1]), flush=True)
-    totals = dict(zip(commands, np.sum(medians, 0), strict=True))
-    print("| | processor seconds | relative to FFmpeg | wall seconds | peak MB |\n|---|--:|--:|--:|--:|")
-    for (name, (processor, wall, _)), peak in zip(totals.items(), np.max(medians, 0)[:, 2], strict=True):
-        print(f"| {name} | {processor:.0f} | {processor / totals['ffmpeg'][0]:.1f} | {wall:.0f} | {peak:.0f} |")
+    with tempfile.TemporaryDirectory() as folder:
+        (compare_workers if options.jobs else compare_commands)(options, Path(folder))
 
 
 if __name__ == "__main__":

@@ -47,6 +47,7 @@ RULES: dict[str, dict[str, Any]] = {
     "confident detections are matched first": {"confident": 0.0},
     "what never moves and never convinces is dropped": {"still_speed": 0.0},
     "pieces of a track are joined": {"join_seconds": 0.0},
+    "people who touch are divided": {"merged_share": inf},
     "gaps are bridged": {"gap_seconds": 0.0},
     "an unchanged place stays covered": {"unchanged_share": inf},
     "a place is held before and after a track": {"hold": 0.0},

@@ -120,6 +120,17 @@ def test_somebody_who_merges_with_a_kept_person_stays_covered() -> None:
     assert covered(frames, scene_of(frames), keep_people=(1,))[pixels_of(frames, BLUE)].all()
 
 
+def test_people_who_touch_keep_a_silhouette_each() -> None:
+    frames = film(50, (RED, lambda t: min(60 + 2 * t, 100)), (BLUE, lambda t: 120))
+    people = next(scene_of(frames).keyframes(backwards=True)).detections
+    columns = {each.number: each.left + np.flatnonzero(each.silhouette.any(0)).mean() for each in people}
+    assert columns == pytest.approx({1: 110, 2: 130}, abs=3)
+
+
+def test_an_empty_room_needs_few_keyframes() -> None:
+    assert len([*scene_of(film(75)).keyframes()]) <= 5
+
+
 def test_people_in_the_same_clothes_are_both_hidden_after_they_have_met() -> None:
     frames = film(70, (RED, lambda t: 100), (RED, lambda t: 110 + 3 * abs(t - 30)))
     scene = scene_of(frames)

@@ -1,12 +1,18 @@
 """Stretches of one video, analysed side by side, give the same people."""
 
+import os
+import random
+import signal
+import subprocess
+import sys
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from motionveil import Workers, analyse
+from motionveil import Scene, Workers, analyse
 from motionveil._core.worker_process import WorkerDiedError
 
 from ..analysis.world import BLUE, RED, ColourNetworks, covered, film, pixels_of, written
@@ -44,3 +50,36 @@ def test_real_workers_find_the_signer(cluster: str | None, data_dir: Path) -> No
     with analyse(data_dir / "clips" / "asl" / "again.mkv", workers=Workers(2, cluster)) as scene:
         (track,) = scene.tracks.values()
         assert track.spans == ((track.start, next(scene.keyframes(backwards=True)).time),)
+
+
+def _workers_of(driver: int) -> list[int]:
+    children = [
+        int(each) for path in Path(f"/proc/{driver}/task").glob("*/children") for each in path.read_text().split()
+    ]
+    return [each for each in children if b"resource_tracker" not in Path(f"/proc/{each}/cmdline").read_bytes()]
+
+
+@pytest.mark.data
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="workers are found in /proc")
+def test_twenty_kills_of_workers_and_drivers_lose_nothing(data_dir: Path, tmp_path: Path) -> None:
+    source, scene, chance = data_dir / "clips" / "people_entering_768x432.mp4", tmp_path / "a.scene", random.Random(1)
+
+    def start(*arguments: object) -> subprocess.Popen[bytes]:
+        return subprocess.Popen(
+            [sys.executable, "-m", "motionveil", *map(str, arguments), source, "--jobs=2", "--end=24"]
+        )
+
+    for verb, target in [("obfuscate", tmp_path / "a.mp4")] * 3 + [("analyse", scene)] * 7:
+        with start(verb, "-o", target) as driver:
+            time.sleep(chance.uniform(2, 4))
+            os.kill(chance.choice(_workers_of(driver.pid)), signal.SIGKILL)
+            time.sleep(chance.uniform(0.5, 3))
+            assert driver.poll() is None
+            driver.kill()
+        assert {path.name for path in tmp_path.glob("[!.]*")} <= {f"{target.stem}.scene.unfinished"}
+        assert verb == "analyse" or not any(b"SQLite" in path.read_bytes() for path in tmp_path.iterdir())
+    assert start("analyse", "-o", scene).wait() == 0
+    with Scene.open(scene) as result:
+        assert [round(10 * time) for each in result.keyframes() for time in each.times] == [*range(240)]
+        assert result.tracks

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import random
 import sqlite3
 import stat
 from contextlib import closing
@@ -21,6 +22,7 @@ from motionveil.pipeline.runner import Progress
 from motionveil.video import probe
 
 from ..analysis.world import BLUE, RED, ColourNetworks, covered, film, pixels_of, scene_of, written
+from ..attacks.test_mutated_files import MUTATIONS
 from ..cli.test_commands import Run, complaint, run
 from ..conftest import clips_of
 from ..pipeline.test_obfuscation import read
@@ -162,6 +164,18 @@ def test_a_scene_with_a_changed_byte_is_refused_or_unharmed(scene: Path, rng: np
         except InputError:
             refused += 1
     assert refused > 10
+
+
+@pytest.mark.slow
+def test_two_hundred_damaged_scenes(run: Run, video: Path, scene: Path) -> None:
+    data, chance, target = scene.read_bytes(), random.Random(2), video.with_name("out.mp4")
+    for _ in range(200):
+        scene.write_bytes(chance.choice(MUTATIONS)(bytearray(data), chance))
+        code, _, message = run("obfuscate", video, "--scene", scene, "--end", 0.2, "-o", target)
+        assert (code, target.exists()) in ((0, True), (2, False))
+        assert "internal error" not in message
+        for path in target.parent.glob("out.*"):
+            path.unlink()
 
 
 def test_the_scene_of_another_video_is_refused(run: Run, scene: Path, tmp_path: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import cv2
@@ -9,6 +10,7 @@ import numpy as np
 
 from motionveil_bench.datasets import get_dataset
 from motionveil_bench.datasets.sbu import FOLDS, PAIRS
+from motionveil_bench.datasets.vispr import ALL
 from motionveil_bench.protocols.rehearsal import Miniature
 
 
@@ -89,16 +91,25 @@ def hmdb51(root: Path) -> Path:
     return root
 
 
+def vispr(root: Path) -> Path:
+    """Three photographs in each part, with all attributes, none, and some."""
+    for part in ("train2017", "val2017", "test2017"):
+        for number, labels in enumerate((ALL, ["a0_safe"], ["a10_face_partial", "a65_rel_social"])):
+            told = {"image_path": f"images/{part}/2017_{number}.jpg", "labels": labels}
+            write(root / "annotations" / part / f"2017_{number}.json", json.dumps(told))
+            write(root / part / f"2017_{number}.jpg")
+            cv2.imwrite(str(root / part / f"2017_{number}.jpg"), np.full((48, 64, 3), 80 * number, np.uint8))
+    return root
+
+
 def film(name: str, root: Path, num_frames: int) -> None:
-    """Write what a rehearsal reads of `kth`, `ipn` or `sbu`, in the layout of the archive: videos, frames, or frames
-    with depth beside them.
-    """
+    """Write what a rehearsal reads of a dataset, in the layout of its archive: videos, or frames and depth."""
     rng = np.random.default_rng(0)
     wall = rng.integers(60, 200, (48, 64, 3), np.uint8)
     frames = [cv2.circle(wall.copy(), (8 + step % 48, 24), 8, (40, 80, 220), -1) for step in range(num_frames)]
     for source in Miniature(get_dataset(name, root)).sources():
         path = root / source
-        if name == "kth":
+        if name not in ("ipn", "sbu"):
             path.parent.mkdir(exist_ok=True)
             video = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"MJPG"), 25, (64, 48))
             for frame in frames:

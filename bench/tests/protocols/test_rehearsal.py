@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,6 +21,7 @@ from motionveil_bench.report.cautions import cautions
 from motionveil_bench.report.study import Study
 
 from ..datasets import archives
+from ..datasets.test_pa_hmdb51 import USUAL, write_all
 
 EXPERIMENTS = Path(__file__).parents[2] / "experiments"
 TEXT = """
@@ -105,3 +107,28 @@ def test_experiments_of_the_paper_are_rehearsed(file: str, archive: tuple[str, P
     benchmark = _rehearsal(file, archive, tmp_path)
     benchmark.run()
     assert {row.obfuscator for row in read_rows(benchmark.places.results)} == {*benchmark.experiment.every_obfuscator()}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["sbu", "ucf101", "pa_hmdb51"])
+def test_experiments_of_adversarial_learning_are_rehearsed(name: str, tmp_path: Path) -> None:
+    """With every obfuscator, and the smallest attacker. Those learned on UCF101 are then judged on VISPR."""
+
+    def rehearse(verb: str, dataset: str, root: Path, *more: object) -> None:
+        text, file = (EXPERIMENTS / f"tpami_{dataset}.toml").read_text("utf-8"), tmp_path / "files" / "each.toml"
+        archives.write(file, re.sub(r"attackers = \[[^]]*]", 'attackers = ["mobilenet_v1_025"]', text))
+        rows = tmp_path / f"{dataset}.jsonl"
+        more += ("--results", rows) if verb == "run" else ()
+        arguments = [verb, file, "--root", root, "--work", tmp_path / "work", "--rehearse", *more]
+        outcome = CliRunner().invoke(command, [*map(str, arguments)], catch_exceptions=False)
+        assert outcome.exit_code == 0, outcome.output
+        if verb == "run":
+            assert {row.obfuscator for row in read_rows(rows)} == {*read_experiment(file).every_obfuscator()}
+
+    root, vispr = tmp_path / name, archives.vispr(tmp_path / "vispr")
+    archives.film(name, write_all(root, USUAL) if name == "pa_hmdb51" else getattr(archives, name)(root), 100)
+    more = () if name == "sbu" else ("--attribute-root", vispr)
+    rehearse("run", name, root, *more)
+    if name == "ucf101":
+        rehearse("learn", name, root, *more, "-o", tmp_path / "learned")
+        rehearse("run", "vispr", vispr)

@@ -163,11 +163,8 @@ class Analyser:
         seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
         is_long = len(frames) > self.every
         is_long |= 2 * seconds > self.tuning.keyframe_seconds and gestures(first.detections, last.detections)
-        if seconds > self.tuning.keyframe_seconds and not is_long:
-            found = union([*first.detections, *last.detections], first.owners.shape[:2])
-            is_long = any(
-                differs(each.grey, first.frame.grey, self.tuning.changed_level)[found].any() for each in frames
-            )
+        moves = (differs(each.grey, first.frame.grey, self.tuning.changed_level).any() for each in frames)
+        is_long = is_long or (seconds > self.tuning.keyframe_seconds and any(moves))
         if not is_long and not any(check(each).is_gone for each in range(len(both))):
             order = sorted(range(1, len(frames)), key=lambda index: -np.count_nonzero(check(index).new))
             if not (index := next((each for each in order if self._may_show_more(both[each], check(each).new)), 0)):

@@ -233,7 +233,7 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     shape = cv2.max(shape, legs * (cv2.blur(shape, (int(0.5 * pose.reach * window.scale) + 1,) * 2) > 20))
     # What the joints explain too little of stays whole.
     explained = cv2.min(shape, window.paint(envelope.copy(), (stroke(arm[1:], [0.33] * 3) for arm in arms)))
-    if cv2.sumElems(explained)[0] > 0.6 * cv2.sumElems(shape)[0]:
+    if cv2.sumElems(explained)[0] > 0.75 * cv2.sumElems(shape)[0]:
         shape = cv2.min(shape, envelope)
     return window.paint(shape, (stroke(arm[:2], (0.2, 0.17)) for arm in arms))
 

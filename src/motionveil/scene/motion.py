@@ -70,10 +70,12 @@ def grown(box: Box, cells: int, grid: tuple[int, ...]) -> Box | None:
 def moved(detection: Detection, flow: Float32Array, grid: tuple[int, int]) -> Detection:
     """A detection in the frame that a flow (h, w, 2) starts from. It stays if nothing of it would be left."""
     scale, box = np.divide(flow.shape[1::-1], grid[::-1]), detection.box
-    for _ in range(3):  # only the flow in the box that it moves into counts
-        left, top, right, bottom = (np.tile(scale, 2) * box).astype(int).clip(0).tolist()
-        reach = np.abs(flow[max(0, top - _BLOCK) : bottom + _BLOCK, max(0, left - _BLOCK) : right + _BLOCK])
-        box = grown(detection.box, int(reach.max(initial=0) / scale.min()) + 2, grid) or box
+    for _ in range(2):  # only the flow in the box that it moves into counts
+        left, top, right, bottom = (max(0, int(each * scale[index % 2])) for index, each in enumerate(box))
+        near = flow[max(0, top - _BLOCK) : bottom + _BLOCK, max(0, left - _BLOCK) : right + _BLOCK]
+        if (reach := np.abs(near).max(initial=0) / scale.min()) < 0.5:
+            return detection
+        box = grown(detection.box, int(reach) + 2, grid) or box
     matrix = np.column_stack([np.diag(scale), (np.array(box[:2]) + 0.5) * scale - 0.5])
     size, flags = (box[2] - box[0], box[3] - box[1]), cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     local = cv2.warpAffine(cv2.multiply(flow, (*1 / scale, 0, 0)), matrix, size, None, flags, cv2.BORDER_REPLICATE)
