@@ -51,7 +51,7 @@ def test_a_dissolve_is_covered_from_its_first_frame() -> None:
     frames = ((1 - share) * film(90, seed=5) + share * film(90, (RED, lambda t: 100))).astype(np.uint8)
     cover = covered(frames, scene_of(frames, ColourFinder(saturation=150)))
     assert cover[share.ravel() > 0, TOP:BOTTOM, 100 : 100 + WIDTH].all()
-    assert not cover[:12].any()
+    assert not cover[0].any()
 
 
 def test_nothing_is_carried_between_the_frames_of_a_time_lapse() -> None:

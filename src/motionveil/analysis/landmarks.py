@@ -35,7 +35,7 @@ from ..scene.keypoints import (
     unit,
 )
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, Detection, cropped, has_values, slices, united, whole
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, cropped, has_values, slices, united, whole
 from .tracking import best_pairs
 
 _BODY_SIZE = 24  # in pixels, from which people get joints
@@ -349,6 +349,24 @@ def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[
         centre, size = cells.mean(0), float(np.sqrt(len(cells)))
         near = arms[np.linalg.norm(arms - centre, axis=1) < 1.5 * size]
         yield side, Square(centre, 2.6 * size, _angle(centre - near.mean(0)) if len(near) else 0.0)
+
+
+def with_head(person: Detection) -> Detection:
+    """Give somebody who has no head one without a face, where their parts show one that is round."""
+    if person.head is not None or person.label != PERSON:
+        return person
+    size = float(np.sqrt(person.silhouette.sum()))
+    is_head = imaging.smooth(has_values(person.cells, HEAD).astype(np.float32), min(4, 0.02 * size + 0.3)) > 0.5
+    count, numbers, stats, centres = cv2.connectedComponentsWithStats(is_head.view(np.uint8))
+    number = 1 + int(stats[1:, 4].argmax()) if count > 1 else 0
+    *_, width, height, area = stats[number]
+    if not number or area < max(3.0, 0.012 * size**2, 0.33 * max(width, height) ** 2):
+        return person
+    centre, radius = centres[number] + person.box[:2], max(0.45 * float(np.sqrt(area)), 0.1 * size)
+    body = _points(person.silhouette & ~is_head, person)[::4] - centre
+    down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
+    of_hair = float((person.cells[numbers == number] == HEAD[0]).mean())
+    return replace(person, head=np.array([*centre, radius, *down, 0, 0, 4 * of_hair - 2.8, -1, 0], np.float32))
 
 
 def _head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:

@@ -6,16 +6,19 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
+from itertools import compress
 
 import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
-from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head
+from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of
 from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, slices, united, whole
+from .landmarks import with_head
 
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
+_GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 
@@ -23,7 +26,7 @@ def smoothed(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[Keyframe
     """Yield keyframes whose landmarks agree with those of the same track within this time before and after."""
     window, done = deque[Keyframe](), 0
     for keyframe in keyframes:
-        window.append(keyframe)
+        window.append(replace(keyframe, detections=tuple(map(with_head, keyframe.detections))))
         while keyframe.time - window[done].time > seconds or len(window) - done > 50:
             yield _smoothed(window[done], window, seconds)
             done += 1
@@ -42,7 +45,9 @@ def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) ->
         person = _with_steady_shape(person, track, changed)
         if (head := _steady_head(track)) is not None:
             steady[person.track] = Head(*head.tolist())
-            head = person.head if _is_at(person.head, head) else head
+            head = (
+                person.head if person.head is not None and person.head[-2] >= 0 and _is_at(person.head, head) else head
+            )
             track = [(time, each if time else replace(each, head=head)) for time, each in track]
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         detections.append(person if is_bare else _with_neighbours(person, track))
@@ -61,13 +66,14 @@ def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection
     return reduce(united, filter(None, [cropped(cells[0] * is_steady, box, 0)]), person)
 
 
-def _is_at(head: Float32Array | None, other: Float32Array) -> bool:
-    return head is not None and bool(np.linalg.norm(head[:2] - other[:2]) < other[2])
+def _is_at(head: Float32Array, other: Float32Array) -> bool:
+    return bool(np.linalg.norm(head[:2] - other[:2]) < other[2])
 
 
 def _steady_head(track: Sequence[tuple[float, Detection]]) -> Float32Array | None:
     """Where somebody's head is now, if it is in one place before and after, when they are recognised."""
     samples = [(time, each.head) for time, each in track if time and each.head is not None and each.is_recognised]
+    samples = [(time, head) for time, head in samples if Head(*head).eyes >= 0]
     usual = np.median([head for _, head in samples], 0) if samples else None
     return _at_present([each for each in samples if usual is not None and _is_at(each[1], usual)], len(track))
 
@@ -96,9 +102,14 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
     for group in (BODY, *HANDS):
         known = [(time, each.keypoints[group]) for time, each in track if each.keypoints is not None]
         samples = [(time, values) for time, values in known if values.any()]
+        if group == BODY and samples:  # nobody changes their size within a second
+            sizes = np.log([reach_of(values) for _, values in samples])
+            samples = [*compress(samples, abs(sizes - np.median(sizes)) < np.log(_GROWTH))]
         if (now := _at_present(samples, len(track))) is not None:
             keypoints[group] = _steadied(now, samples, _JITTER * float(np.ptp(now[:, :2], axis=0).max()) + 0.5)
     samples = [(time, each.head[None]) for time, each in track if each.head is not None]
+    with_faces = [(time, values) for time, values in samples if Head(*values[0]).eyes >= 0]
+    samples = samples if _at_present(with_faces, len(track)) is None else with_faces
     head = _at_present(samples, len(track))
     if head is not None:
         expression = head[0, -2:]

@@ -71,7 +71,10 @@ class StandIn:
 
     def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads) -> None:
         if person.head is not None and not self.expressions:
-            person = person._replace(head=np.array(Head(*person.head[:-2]), np.float32))
+            head = Head(*person.head.tolist())
+            person = person._replace(
+                head=np.array(head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0), np.float32)
+            )
         scale = len(picture) / person.grid[0]
         for layer in layers_of(person, outfit, cloth, heads, scale):
             lay(picture, scale, layer)

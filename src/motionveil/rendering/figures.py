@@ -35,7 +35,7 @@ from ..scene.keypoints import (
 )
 from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth
-from .heads import SKIN, Heads, head_of
+from .heads import SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
 
 # Colours are muted, as networks take bright figures for toys.
@@ -103,11 +103,12 @@ def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads, sc
     """Draw a figure from back to front, for a picture with `scale` pixels per cell."""
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
     order = sorted((0, 1), key=lambda side: -keypoints[[WRIST + side, KNEE + side], 3].sum())
-    sides, head, reach = [_side(keypoints, side) for side in order], head_of(person), reach_of(keypoints)
+    sides, reach = [_side(keypoints, side) for side in order], reach_of(keypoints)
+    head = None if person.head is None else Head(*person.head.tolist())
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head)
     yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)
     if head is not None:
-        yield heads.layer(head, scale, has_face=person.head is not None)
+        yield heads.layer(head, scale)
     for side in sides:
         _, elbow, wrist, knuckles = side.arm
         forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))

@@ -8,9 +8,8 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from .._core.types import Float32Array, UInt8Array
 from ..scene.keypoints import Head, unit
-from ..scene.scene import HEAD, has_values
 from .layers import LIGHT, Colour, Layer, Window, blurred, direction, lit, slopes
 
 SKIN, HAIR = (198, 154, 130), (58, 46, 42)
@@ -19,25 +18,6 @@ TALL = 1.25
 _EYE, _WHITE, _LIPS, _MOUTH = (44, 38, 42), (236, 228, 220), (172, 108, 98), (84, 40, 44)
 _SHADE = (150, 104, 90)
 _ROWS, _BULGE, _EDGE = 192, 0.17, 4.0  # of the surface; the most that stands out, in radii; see `Layer.edge`
-_HAIR_PART = 1 + BODY_PARTS.index("hair")
-
-
-def head_of(person: Silhouette) -> Head | None:
-    """Somebody's head: from landmarks, or else where the parts show one that is round. It then gets no face."""
-    if person.head is not None:
-        return Head(*person.head.tolist())
-    size = float(np.sqrt(person.shares.sum()))
-    is_head = blurred(person.shares * has_values(person.parts, HEAD), min(4, 0.02 * size)) > 0.5
-    count, numbers, stats, centres = cv2.connectedComponentsWithStats(is_head.view(np.uint8))
-    number = 1 + int(stats[1:, 4].argmax()) if count > 1 else 0
-    *_, width, height, area = stats[number]
-    if not number or area < max(3.0, 0.012 * size**2, 0.33 * max(width, height) ** 2):
-        return None
-    centre, radius = centres[number], max(0.45 * float(np.sqrt(area)), 0.1 * size)
-    body = np.argwhere((person.shares > 0.5) & ~is_head)[::4, ::-1] - centre
-    down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
-    share = float((person.parts[numbers == number] == _HAIR_PART).mean())
-    return Head(*np.r_[centre + person.box[:2], radius, down, 0, 0, 4 * share - 2.8].tolist())
 
 
 class Heads:
@@ -46,7 +26,7 @@ class Heads:
     def __init__(self) -> None:
         self._surface = cache(self._painted)
 
-    def layer(self, head: Head, scale: float, *, has_face: bool) -> Layer:
+    def layer(self, head: Head, scale: float) -> Layer:
         """Draw a head, for a picture with `scale` pixels per cell."""
         centre, down = complex(head.x, head.y), direction(complex(head.down_x, head.down_y))
         window = Window.around([centre], 1.45 * head.radius, scale, (28, 176))
@@ -63,7 +43,9 @@ class Heads:
         axes = np.array([sideways, np.cross(sideways, ahead), ahead, (light.real, light.imag, -LIGHT[2])])
         u, v, w, facing = cv2.split(cv2.transform(cv2.merge([across, along, -np.sqrt(np.maximum(rim, 0))]), axes))
         level = int(np.clip(np.log2(_ROWS / 3.5 / size), 0, 3))
-        surface = self._surface(level, *((round(2 * head.eyes), round(7 * head.mouth)) if has_face else (None, 0)))
+        surface = self._surface(
+            level, *((round(2 * head.eyes), round(7 * head.mouth)) if head.eyes >= 0 else (None, 0))
+        )
         rows = len(surface)
         column, row = cv2.phase(-w, -u) * (rows / np.pi) - 0.5, (v + 1) * (rows / 2) - 0.5
         colours = cv2.remap(surface, column, row, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)

@@ -8,8 +8,22 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Silhouette, UInt8Array
-from ..scene.keypoints import ANKLE, BODY, ELBOW, FINGERS, HANDS, HIP, KNEE, SHOULDER, TOE, VISIBLE, WRIST, reach_of
-from .heads import TALL, head_of
+from ..scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    FINGERS,
+    HANDS,
+    HIP,
+    KNEE,
+    SHOULDER,
+    TOE,
+    VISIBLE,
+    WRIST,
+    Head,
+    reach_of,
+)
+from .heads import TALL
 from .layers import Colour
 
 _SIDE = ((SHOULDER, ELBOW), (ELBOW, WRIST), (SHOULDER, HIP), (HIP, KNEE), (KNEE, ANKLE), (ANKLE, TOE))
@@ -34,7 +48,8 @@ def _lines(person: Silhouette) -> Iterator[tuple[Float32Array, float]]:
     """Yield lines (n, 2) in cells, each with its relative width."""
     angles = np.linspace(0, 2 * np.pi, 33)
     circle, points = np.column_stack([np.cos(angles), np.sin(angles)]), person.keypoints
-    if (head := head_of(person)) is not None:
+    if person.head is not None:
+        head = Head(*person.head.tolist())
         axes = np.array([[head.down_y, -head.down_x], [TALL * head.down_x, TALL * head.down_y]])
         yield head[:2] + 0.8 * head.radius * circle @ axes, 1.0
     if points is not None:
