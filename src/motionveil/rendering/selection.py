@@ -18,7 +18,7 @@ from .._core.errors import InputError, OptionError
 from .._core.types import BODY_PARTS, Clip, Float32Array, Mask, Part, Region, Silhouette, UInt8Array
 from ..scene.frames import SceneFrame, Subject, frame_at, scene_frames
 from ..scene.motion import grown
-from ..scene.scene import AREA, FRINGE, MANUAL, OBJECT, PERSON, SIGNS, Detection, Keyframe, Track, slices
+from ..scene.scene import AREA, FRINGE, HEAD, MANUAL, OBJECT, PERSON, SIGNS, Detection, Keyframe, Track, slices
 from ..scene.storage import Scene
 from .areas import Shape
 from .background import future_plates
@@ -196,6 +196,9 @@ class Selection:
         covered = cells_of(_views(people), grid, _ALL if len(parts) == len(BODY_PARTS) else parts, margin)
         # A hidden person's margin gives way to whoever is kept, but none of their cells does.
         kept = cells_of(_views(shown), grid, _ALL[:-1]) & ~cells_of(_views(people if shown else ()), grid, _ALL)
+        if shown:  # what is probably nobody, and only assumed to be there, gives way to a head that is seen
+            others = (each for each in _views(people) if each.number or not each.is_assumed)
+            kept |= cells_of(_views(shown), grid, HEAD) & ~cells_of(others, grid, _ALL)
         what = np.zeros(grid, np.uint8)
         silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
         for each in silhouettes:
