@@ -229,7 +229,7 @@ class _Finder:
         """The share of those of the points (n, 2 or more) that are in the frame that lie on a mask, or near it."""
         inside = points[((points[:, :2] >= 0) & (points[:, :2] < self.grid[::-1])).all(1), :2].astype(int).tolist()
         near = [person.within((x - room, y - room, x + room + 1, y + room + 1)).any() for x, y in inside]
-        return float(np.mean(near or [0]))
+        return float(np.mean(near)) if near else 0.0
 
     def _refined(
         self, person: Detection, others: Sequence[Detection], pose: Pose, square: Square

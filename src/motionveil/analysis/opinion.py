@@ -80,8 +80,8 @@ class Opinion(NamedTuple):
         """A copy with a new opinion on a window."""
         fields: Any = (each.copy() for each in self)
         opinion = Opinion(*fields)
-        for old, each in zip(opinion.within(window), new, strict=True):
-            old[:] = each
+        for name in self._fields:
+            getattr(opinion, name)[slices(window)] = getattr(new, name)
         return opinion
 
     def with_close_look(self, close: Opinion, window: Box, box: Box) -> Opinion:

@@ -187,11 +187,10 @@ def _body(
         shape = _fitted(shape, part([_LEG] * (min(side.seen for side in pose.sides) < 3)), pose, window)
         _dress(colours, pose, outfit, window)
     elif (of_hands := part([_HAND])).sum() > 0.2 * whole.sum():  # lesser patches come and go
-        skin = blurred(of_hands, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)
+        skin[blurred(of_hands, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
         fingers = (
             Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
         )
-        skin = skin * np.uint8(255)
         shape = cv2.subtract(shape, cv2.min(window.mask(fingers), skin))
     sigma = max(0.6, (0.012 if pose.sides else 0.022) * size)
     shape = _without_crumbs(blurred(shape, sigma), 0.04 * size**2)

@@ -101,12 +101,12 @@ def _paint_face(colours: Float32Array, signed: Float32Array, v: Float32Array, ey
     _paint(colours, 5 * _oval(u, v - lips, 0.28, 0.06 + 0.1 * mouth), _LIPS, 0.8)
     _paint(colours, 5 * _oval(u, v - lips, 0.26 - 0.04 * mouth, 0.012 + 0.11 * mouth), _MOUTH, 0.85)
     nose = np.exp(-((u / 0.13) ** 2) - ((v - 0.25) / np.where(v < 0.25, np.float32(0.22), np.float32(0.07))) ** 2)
-    dx, dy = slopes(nose * (0.08 * _ROWS))
+    dx, dy = slopes(np.asarray(nose * (0.08 * _ROWS), np.float32))
     colours[..., :3] *= (lit(-dx, -dy, 1.0) / lit(0 * u, 0 * u, 1.0))[..., None]
     colours[..., 3] = np.maximum(colours[..., 3], 255 * nose)
 
 
-def _oval(x: Float32Array, y: Float32Array, width: float, height: float) -> Float32Array:
+def _oval(x: np.ndarray, y: np.ndarray, width: float, height: float) -> Float32Array:
     """1 at the origin, falling to 0 on an ellipse."""
     return np.asarray(1 - np.hypot(x / width, y / height), np.float32)
 

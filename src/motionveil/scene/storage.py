@@ -304,7 +304,8 @@ def encoded(keyframe: Keyframe) -> bytes:
         steps, zero = np.rint(keyframe.flows * FLOW_STEPS).astype(np.int16), np.int16(0)
         steps = np.diff(np.diff(steps, axis=1, prepend=zero), axis=2, prepend=zero)
         # The sign goes into the lowest bit, so that the high bytes are zeros, and follow each other.
-        arrays["flows"] = np.stack([(each := (steps << 1) ^ (steps >> 15)), each >> 8]).astype(np.uint8)
+        unsigned = (steps << 1) ^ (steps >> 15)
+        arrays["flows"] = np.stack([unsigned, unsigned >> 8]).astype(np.uint8)
     for number, each in enumerate(keyframe.detections):
         arrays[f"cells {number}"] = np.diff(each.cells, axis=0, prepend=np.uint8(0))
         for name in _ARRAYS:
