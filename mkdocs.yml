@@ -119,7 +119,6 @@ nav:
       - Learned obfuscators: learned.md
       - Benchmark: benchmark.md
       - Benchmark results: results.md
-      - Claims of the papers: claims.md
   - Project:
       - Contributing: contributing.md
       - Changelog: changelog.md

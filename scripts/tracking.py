@@ -1,7 +1,9 @@
 """How well people are tracked: ``python -m scripts.tracking numbers|rules --data DIR [-o DIR] [CLIP …]``.
 
-rules: each rule of the analysis is switched off in turn. It helps on a clip if, without it, more of the people in the
-frames of `fidelity` are uncovered, or more of the scene is covered, or people have more numbers.
+rules: each rule of the analysis is switched off in turn, on the clips of `fidelity` and then on UT-Interaction, until
+it has helped on --enough of them. It helps if one of `_MEASURES` is worse without it; masks are those of `fidelity`.
+Two rules are for events that these clips hardly have: the one about abrupt changes is tried on time-lapses of them, and
+the one about unchanged places with networks that miss everybody for two seconds.
 
 numbers: in the clips of UT-Interaction, two people walk up to each other, interact, and never pass each other; one who
 points is alone. Their numbers are kept if the one on the left and the one on the right have the same numbers whenever
@@ -14,9 +16,11 @@ from __future__ import annotations
 import argparse
 import hashlib
 import re
-from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from fractions import Fraction
+from itertools import compress, pairwise
 from math import inf
 from pathlib import Path
 from typing import Any
@@ -31,6 +35,7 @@ from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.tracking import Tracker, untracked
 from motionveil.analysis.tuning import Tuning
 from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.scene.frames import frame_at
 from motionveil.scene.scene import FRINGE, PERSON, Detection, Keyframe, whole
 from motionveil.scene.storage import Description, Scene
 
@@ -44,17 +49,25 @@ RULES: dict[str, dict[str, Any]] = {
     "unexplained frames are keyframes": {"unexplained_level": 255, "large_share": inf},
     "tracks wait, and are looked for closely": {"patience": 0.0},
     "colours count in tracking": {"colour_weight": 0.0},
-    "confident detections are matched first": {"confident": 0.0},
-    "what never moves and never convinces is dropped": {"still_speed": 0.0},
     "pieces of a track are joined": {"join_seconds": 0.0},
     "people who touch are divided": {"merged_share": inf},
     "gaps are bridged": {"gap_seconds": 0.0},
     "an unchanged place stays covered": {"unchanged_share": inf},
     "a place is held before and after a track": {"hold": 0.0},
+    "joints and heads must last": {"lasting_seconds": 0.0},
     "nothing is carried over an abrupt change": {"abrupt_share": inf},
 }
-_NEED_NETWORKS, _NEED_TRACKING = 2, 4  # the first rules change the keyframes, the next the tracks; others only refine
-_MEASURES = {"people uncovered": 0.002, "scene covered": 0.0002, "numbers": 0.5}  # and differences that count
+_NEED_NETWORKS, _NEED_TRACKING = 2, 3  # the first rules change the keyframes, the next the tracks; others only refine
+_MEASURES = {  # and the differences that count
+    "people uncovered": 0.002,
+    "scene covered": 0.0002,
+    "people without a figure": 0.5,
+    "figures made up": 0.5,
+    "numbers": 0.5,
+    "figures that come or go": 0.5,
+    "joints and heads that come or go": 0.5,
+}
+_LAPSE = 15  # frames of a clip per frame of its time-lapse
 _TILE, _PER_ROW = (160, 120), 12
 _COLOURS = np.array([(255, 0, 0), (0, 255, 0), (0, 90, 255), (255, 255, 0), (255, 0, 255), (0, 255, 255)], np.uint8)
 
@@ -101,12 +114,43 @@ def remembering(network: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
-def tracked(clip: Path, analyser: Analyser) -> tuple[Description, list[Keyframe]]:
-    with motionveil.open_source(clip, planar=True) as source:
-        scene = Scene.begin(Description(None, source.info.width, source.info.height, {PERSON: ""}))
-        for _ in analyser.record(source, scene):
-            pass
-    return scene.description, [*scene.keyframes()]
+def tracked(clips: Iterable[motionveil.Clip], analyser: Analyser) -> tuple[Description, list[Keyframe]]:
+    clips = [*clips]
+    height, width = clips[0].frames.shape[1:3]
+    return Description(None, width, height, {PERSON: ""}), [*analyser.keyframes(clips)]
+
+
+def time_lapse(clip: Path, references: dict[int, Reference]) -> tuple[list[motionveil.Clip], dict[int, Reference]]:
+    """A time-lapse that has the labelled frames of a clip, and their labels."""
+    frames = frames_at(clip, {*references, *range(0, max(references), _LAPSE)})
+    clips = [motionveil.Clip(frame[None], index, (Fraction(index, 25),)) for index, frame in enumerate(frames.values())]
+    return clips, {index: references[each] for index, each in enumerate(frames) if each in references}
+
+
+def blinded(keyframes: Sequence[Keyframe], references: dict[int, Reference]) -> list[Keyframe]:
+    """Keyframes in which nobody is detected within a second of the middle one of the labelled frames."""
+    time = next(each.time for each in keyframes if each.index >= sorted(references)[len(references) // 2])
+    return [replace(each, detections=()) if abs(each.time - time) < 1 else each for each in keyframes]
+
+
+def misplaced(scene: Scene, index: int, reference: Reference) -> tuple[int, int]:
+    """How many people in a frame have no figure with an IoU of 0.5, and how many figures are mostly on nobody."""
+    frame = frame_at(scene, next(k.times[index - k.index - 1] for k in scene.keyframes() if k.index >= index) + 1e-4)
+    cells = (each.views[0].within(whole(frame.grid)) for each in frame.subjects if each.views[0].number)
+    figures = [mask for each in cells if (mask := (each > 0) & (each != FRINGE)).any()]
+    *people, nobody = (
+        cv2.resize(each.astype(np.uint8), frame.grid[::-1]) > 0 for each in (*reference.people(), reference.scene())
+    )
+    missing = sum(all(2 * (each & figure).sum() < (each | figure).sum() for figure in figures) for each in people)
+    return missing, sum(nobody[figure].mean() > 0.5 for figure in figures)
+
+
+def switches(keyframes: Iterable[Keyframe]) -> tuple[int, int]:
+    """How often somebody gains or loses their figure, and how often their joints or their head."""
+    drawn = ((each for each in keyframe.detections if each.number and each.silhouette.any()) for keyframe in keyframes)
+    pairs = [*pairwise({each.track: (each.has_joints, each.head is None) for each in people} for people in drawn)]
+    figures = sum(len(one.keys() ^ two.keys()) for one, two in pairs)
+    return figures, sum(one[key] != two[key] for one, two in pairs for key in one.keys() & two.keys())
 
 
 def measured(
@@ -117,31 +161,52 @@ def measured(
         scene.add(keyframes)
         refine(scene, tuning)
         covers = {index: cover_at(index, scene, PERSON) for index in references}
+        figures = np.sum([(0, 0), *(misplaced(scene, *each) for each in references.items())], 0)
+        changes = switches(scene.keyframes())
     people = [1 - covers[index][person].mean() for index, each in references.items() for person in each.people()]
     others = [(covers[index] & each.scene()).mean() for index, each in references.items()]
-    return [float(np.mean(people or [0])), float(np.mean(others)), len(scene.tracks)]
+    return [float(np.mean(people or [0])), float(np.mean(others or [0])), *figures, len(scene.tracks), *changes]
 
 
 def judge_rules(options: argparse.Namespace) -> None:
     networks, landmarks = PeopleFinder(), LandmarkEstimator()
-    differences = {name: list[np.ndarray]() for name in RULES}
-    for clip in clips_in(options.data, options.clips):
-        finder, references = PeopleFinder(), references_of(options.data, clip)
+    tried, helped, harmed = Counter[str](), Counter[str](), Counter[str]()
+    labelled = sorted(clips_in(options.data, options.clips), key=lambda clip: clip.stat().st_size)
+    for clip in [*labelled, *(() if options.clips else sorted((options.data / "ut_interaction").rglob("*.avi")))]:
+        if all(helped[name] >= options.enough for name in RULES):
+            break
+        finder, references = PeopleFinder(), references_of(options.data, clip) if clip in labelled else {}
         vars(finder).update({name: remembering(getattr(networks, name)) for name in ("segmenter", "classifier")})
-        usual = tracked(clip, Analyser(finder, landmarks))
+        with motionveil.open_source(clip, planar=True) as source:
+            frames = [*source]
+        usual = tracked(frames, Analyser(finder, landmarks))
         before = measured(*usual, Tuning(), references)
         for index, (name, changes) in enumerate(RULES.items()):
-            tuning = replace(Tuning(), **changes)
-            found = tracked(clip, Analyser(finder, landmarks, tuning=tuning)) if index < _NEED_NETWORKS else usual
-            if _NEED_NETWORKS <= index < _NEED_TRACKING:
-                tracker = Tracker(tuning)
-                found = usual[0], [tracker(untracked(each)) for each in usual[1]]
-            differences[name].append(np.subtract(measured(*found, tuning, references), before))
-        print(clip.stem, [each[-1].round(4).tolist() for each in differences.values()], flush=True)
-    print("| clips on which the rule helps; harms |", " | ".join(_MEASURES), "|\n|---|--:|--:|--:|")
-    for name, each in differences.items():
-        helps, harms = ((sign * np.array(each) >= [*_MEASURES.values()]).sum(0) for sign in (1, -1))
-        print(f"| {name} |", *(f"{one}; {other} |" for one, other in zip(helps, harms, strict=True)))
+            if helped[name] >= options.enough:
+                continue
+            tuning, found, labels, base = replace(Tuning(), **changes), usual, references, before
+            if index < _NEED_NETWORKS:
+                found = tracked(frames, Analyser(finder, landmarks, tuning=tuning))
+            elif index < _NEED_TRACKING:
+                found = usual[0], [*map(Tracker(tuning), map(untracked, usual[1]))]
+            elif "abrupt_share" in changes and references:
+                lapse, labels = time_lapse(clip, references)
+                found = tracked(lapse, Analyser(finder, landmarks))
+                base = measured(*found, Tuning(), labels)
+            elif "unchanged_share" in changes and references:
+                found = usual[0], blinded(usual[1], references)
+                base = measured(*found, Tuning(), labels)
+            worse = np.subtract(measured(*found, tuning, labels), base) / [*_MEASURES.values()]
+            # Flicker is a side effect of most rules, and counts only for its own.
+            worse[-2:] *= "gap_seconds" in changes, "lasting_seconds" in changes
+            helps, harms = ([*compress(_MEASURES, sign * worse >= 1)] for sign in (1, -1))
+            for counter, counts in ((tried, True), (helped, helps), (harmed, harms)):
+                counter[name] += bool(counts)
+            if helps or harms:
+                print(f"{clip.stem}: {name}: fewer {helps}, more {harms}", flush=True)
+    print("| rule | clips | helps | harms |\n|---|--:|--:|--:|")
+    for name in RULES:
+        print(f"| {name} | {tried[name]} | {helped[name]} | {harmed[name]} |")
 
 
 def judge_numbers(options: argparse.Namespace) -> None:
@@ -174,6 +239,7 @@ def main() -> None:
     parser.add_argument("clips", nargs="*", help="names without their extensions; default: all")
     parser.add_argument("--data", type=Path, required=True)
     parser.add_argument("-o", "--output", type=Path, default=Path("build"), metavar="DIR")
+    parser.add_argument("--enough", type=int, default=3, help="clips on which a rule must help; default: 3")
     options = parser.parse_intermixed_args()
     (judge_numbers if options.what == "numbers" else judge_rules)(options)
 

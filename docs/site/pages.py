@@ -26,7 +26,6 @@ PAGES = {
     "bench/docs/benchmark.md": "benchmark.md",
     "bench/docs/learned.md": "learned.md",
     "bench/docs/results.md": "results.md",
-    "bench/docs/claims.md": "claims.md",
 }
 """File in the repository → page of the website."""
 COPIED = {".png", ".jpg", ".svg"}

@@ -90,12 +90,11 @@ def test_pieces_of_a_track_are_joined() -> None:
     assert [*scene_of(frames, finder, join_seconds=0.0).tracks] == [1, 2]
 
 
-def test_what_never_moves_and_never_convinces_is_dropped() -> None:
+def test_what_never_convinces_is_covered_without_a_number() -> None:
+    """It may be somebody who is asleep."""
     frames = film(50, (BLUE, lambda t: 200), (RED, lambda t: 20 + 2 * t))
     scene = scene_of(frames, ColourFinder(lambda left: 0.3))
-    cover = covered(frames, scene)
-    assert not cover[pixels_of(frames, BLUE)].any()
-    assert cover[pixels_of(frames, RED)].all(), "what moves stays covered, but gets no number"
+    assert covered(frames, scene)[pixels_of(frames, BLUE) | pixels_of(frames, RED)].all()
     assert not scene.tracks
 
 

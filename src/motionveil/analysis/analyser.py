@@ -41,8 +41,6 @@ from .things import ThingFinder
 from .tracking import Tracker
 from .tuning import Tuning
 
-_SMOOTHING = 2.1  # keyframes before and after, at their usual distance
-
 
 @dataclass(frozen=True, eq=False)
 class _Look:
@@ -100,7 +98,7 @@ class Analyser:
 
         Pieces of tracks are not joined. tracks: is kept up to date with the people in the last keyframe.
         """
-        return smoothed(self._live(clips, tracks), _SMOOTHING * self.tuning.keyframe_seconds)
+        return smoothed(self._live(clips, tracks), self.tuning, is_live=True)
 
     def _live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
@@ -117,8 +115,7 @@ class Analyser:
                     del summaries[key]
             tracks.clear()
             tracks.update(tracks_of(summaries, tuning))
-            kept = tuple(each for each in keyframe.detections if not present[each.track].is_furniture(tuning))
-            yield numbered(replace(keyframe, detections=kept), summaries, tuning)
+            yield numbered(keyframe, summaries, tuning)
 
     def _tracked(self, frames: Iterable[Frame], tracker: Tracker, done: int = -1) -> Iterator[list[Keyframe]]:
         """Yield the keyframes of each stretch of frames. done: the index of a first frame that is recorded already."""
@@ -229,7 +226,7 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         "shots": [start for start, _ in shots],
     }
     with_numbers = (numbered(each, summaries, tuning) for each in backwards)
-    scene.finish([forwards, with_numbers, smoothed(scene.keyframes(), _SMOOTHING * tuning.keyframe_seconds)], results)
+    scene.finish([forwards, with_numbers, smoothed(scene.keyframes(), tuning)], results)
 
 
 def _flows(frames: Iterable[Frame]) -> Float32Array:

@@ -172,7 +172,9 @@ class _Finder:
             cells = cells[np.linalg.norm(cells - face[:2], axis=1) <= 1.2 * face.radius]
         area = max(1, int(np.count_nonzero(person.silhouette)))
         shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / area
-        has_trunk = min(shares[_TORSO_AND_LEGS]) > 0.15
+        # A pair of legs alone would be taken for a whole body.
+        is_whole = min(person.box[:2]) > 0 and person.box[2] < self.grid[1]
+        has_trunk = is_whole and shares[_TORSO_AND_LEGS].sum() > 0.5
         of_hands = max(shares[_HAND_PART], sum(1.5 * size_of_hand(hand) ** 2 for hand in hands) / area)
         has_body = len(cells) / area + of_hands < 0.6 and (len(cells) or has_trunk)
         if has_body and max(person.cells.shape) * self.scale >= _BODY_SIZE:
@@ -391,6 +393,6 @@ def _head_of_face(face: Float32Array) -> Head:
     right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
     lids = (distance(159, 145) / distance(33, 133) + distance(386, 374) / distance(362, 263)) / 2
     # The steps are coarse, so that the resting shape of eyes and lips is lost.
-    eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 1)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
+    eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
     centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
     return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), ahead, eyes, mouth].tolist())

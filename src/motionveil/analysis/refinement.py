@@ -13,9 +13,10 @@ from itertools import combinations, pairwise
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask
-from ..scene.keypoints import BODY
+from ..scene.keypoints import HANDS, size_of_hand
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import (
+    FRINGE,
     HEAD,
     PERSON,
     Box,
@@ -35,7 +36,7 @@ from ..scene.scene import (
 from .tracking import hides, similarity
 from .tuning import Tuning
 
-_HAND, _TORSO = (1 + BODY_PARTS.index(name) for name in ("hand", "torso"))
+_HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -50,7 +51,6 @@ class Summary:
     last_index: int = -1
     quality: float = 0.0  # of the best sighting
     score: float = 0.0  # the highest
-    travel: float = 0.0  # relative to the camera, in its own heights
     histogram: Float32Array | None = None  # the sum of those of its detections
     contacts: dict[int, float] = field(default_factory=dict)  # whom it came out of, or vanished in, and first when
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
@@ -82,21 +82,13 @@ class Summary:
         has_host = any(others[key].has_landmarks for key in self.contacts if key in others)
         return has_host and not self.has_landmarks and seconds < tuning.patience
 
-    def is_furniture(self, tuning: Tuning) -> bool:
-        """What never moves and never convinces is no person."""
-        seconds = self.end - self.start
-        is_still = seconds >= tuning.patience and self.travel < tuning.still_speed * seconds
-        return self.label == PERSON and is_still and not self.is_convincing(tuning)
-
 
 def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield tracked keyframes, each after it was added to the summaries of its tracks."""
     before: Keyframe | None = None
     shot = 0
     for keyframe in keyframes:
-        flow = None if keyframe.flows is None else displacements(keyframe.flows)[0][-1]
-        own_flow = None if flow is None else flow - np.median(flow, (0, 1)).astype(np.float32)
-        before, shot = (None, keyframe.index) if flow is None else (before, shot)
+        before, shot = (None, keyframe.index) if keyframe.flows is None else (before, shot)
         for each in keyframe.detections:
             sighting = Sighting(keyframe.time, each.box)
             summary = summaries.setdefault(each.track, Summary(each.label, shot, [], sighting))
@@ -110,8 +102,6 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += _handedness(each)
             summary.has_landmarks |= each.keypoints is not None or each.head is not None
-            if own_flow is not None:
-                summary.travel += float(np.hypot(*shift_of(each, own_flow, keyframe.grid))) / max(each.cells.shape)
             if each.colours is not None:
                 weighted = each.colours**2 * np.float32(quality)
                 summary.histogram = weighted if summary.histogram is None else summary.histogram + weighted
@@ -125,24 +115,26 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
 
 
 def _handedness(person: Detection) -> float:
-    """1 if fingers are seen, and little else; -1 if joints or a face are; else minus the share of head cells."""
-    if person.head is not None or (person.keypoints is not None and person.keypoints[BODY].any()):
+    """1 if a hand or an arm is seen, and little else; -1 if joints or a face are; else minus the share of the head."""
+    if person.head is not None or person.has_joints:
         return -1.0
     size = max(1, int(person.silhouette.sum()))
-    is_hand = person.keypoints is not None and 4 * (person.cells == _TORSO).sum() < size
-    return 1.0 if is_hand else -float(np.isin(person.cells, HEAD).sum()) / size
+    shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / size
+    palm = 0.0 if person.keypoints is None else max(size_of_hand(person.keypoints[each]) for each in HANDS)
+    # Legs that pass the camera have a hand beside them, but a small one.
+    has_fingers = palm**2 > 0.2 * shares[_LEG] * size and shares[_TORSO] < 0.25
+    is_hand = has_fingers or shares[_HAND] + shares[_ARM] > 0.8
+    return 1.0 if is_hand else -float(shares[[*HEAD]].sum() + (palm > 0))
 
 
 def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
-    """Drop furniture, join the pieces of each track, and number people in the order of their appearance.
+    """Join the pieces of each track, and number people in the order of their appearance.
 
-    Returns the remaining summaries by track. Pieces of one track share a summary.
+    Returns the summaries by track. Pieces of one track share a summary.
     """
     resolved: dict[int, Summary] = {}
     recent: list[Summary] = []
     for key, piece in sorted(summaries.items(), key=lambda item: item[1].start):
-        if piece.is_furniture(tuning):
-            continue
         recent = [each for each in recent if each.shot == piece.shot and piece.start - each.end <= tuning.join_seconds]
         earlier = [each for each in recent if _continues(each, piece, tuning)]
         if not earlier:
@@ -200,11 +192,11 @@ def tracks_of(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Tra
 
 
 def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary]) -> Iterator[Keyframe]:
-    """Remove the detections without a summary, and give the pieces of a track the identifier of the first."""
+    """Give the pieces of a track the identifier of the first."""
     first = {summary: key for key, summary in reversed([*summaries.items()])}
     for keyframe in keyframes:
-        known = (each for each in keyframe.detections if each.track in summaries)
-        yield replace(keyframe, detections=tuple(replace(each, track=first[summaries[each.track]]) for each in known))
+        detections = (replace(each, track=first[summaries[each.track]]) for each in keyframe.detections)
+        yield replace(keyframe, detections=tuple(detections))
 
 
 def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:

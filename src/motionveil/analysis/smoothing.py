@@ -14,34 +14,83 @@ import numpy as np
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, slices, united, whole
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, joined_spans, slices, united, whole
 from .landmarks import with_head
+from .tuning import Tuning
 
+_REACH = 2.1  # keyframes before and after, at their usual distance
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
 _GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 
-def smoothed(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[Keyframe]:
-    """Yield keyframes whose landmarks agree with those of the same track within this time before and after."""
+def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
+    """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
+    seconds = _REACH * tuning.keyframe_seconds
+    keyframes = (replace(each, detections=tuple(map(with_head, each.detections))) for each in keyframes)
+    if not is_live:  # it would take another second
+        keyframes = (_lasting(*each, tuning) for each in _with_context(keyframes, 1.5 * tuning.lasting_seconds))
+    return (_smoothed(*each) for each in _with_context(keyframes, seconds))
+
+
+def _with_context(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[tuple[Keyframe, list[Keyframe]]]:
+    """Yield each keyframe with all that are within this time of it."""
     window, done = deque[Keyframe](), 0
+
+    def around(keyframe: Keyframe) -> tuple[Keyframe, list[Keyframe]]:
+        return keyframe, [each for each in window if abs(each.time - keyframe.time) <= seconds]
+
     for keyframe in keyframes:
-        window.append(replace(keyframe, detections=tuple(map(with_head, keyframe.detections))))
+        window.append(keyframe)
         while keyframe.time - window[done].time > seconds or len(window) - done > 50:
-            yield _smoothed(window[done], window, seconds)
+            yield around(window[done])
             done += 1
-            while done and not 0 <= window[done].time - window[0].time <= seconds:
+            while done and not (0 <= window[done].time - window[0].time <= seconds and done <= 50):
                 window.popleft()
                 done -= 1
-    yield from (_smoothed(each, window, seconds) for each in [*window][done:])
+    yield from map(around, [*window][done:])
 
 
-def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) -> Keyframe:
-    near = [each for each in window if abs(each.time - keyframe.time) <= seconds]
-    detections, steady = [], dict[int, Head]()
-    changed = np.any([each.changed | (each.flows is None) for each in near[1:] or near], 0)
+def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:
+    return [(each.time - now, other) for each in keyframes for other in each.detections if other.track == person.track]
+
+
+def _lasting(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Keyframe:
+    """Drop joints and heads that are found only now and then: where networks are unsure, they make them up."""
+    detections = []
     for person in keyframe.detections:
-        track = [(each.time - keyframe.time, d) for each in near for d in each.detections if d.track == person.track]
+        track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
+        if person.has_joints and not _lasts([(time, each.has_joints) for time, each in track], tuning):
+            hands = np.array(person.keypoints)
+            hands[BODY] = 0
+            person = replace(person, keypoints=hands if hands.any() else None)
+            person = person if _has_face(person) else with_head(replace(person, head=None))
+        heads = [(time, each.head is not None) for time, each in track]
+        if person.head is not None and not _has_face(person) and not _lasts(heads, tuning):
+            person = replace(person, head=None)
+        detections.append(person)
+    return replace(keyframe, detections=tuple(detections))
+
+
+def _has_face(person: Detection) -> bool:
+    return person.head is not None and 0 <= Head(*person.head).eyes < 1
+
+
+def _lasts(track: Sequence[tuple[float, bool]], tuning: Tuning) -> bool:
+    """Whether what is found now is found in most keyframes for a while. track: their times, and if it is found."""
+    spans = joined_spans(((time, time) for time, is_found in track if is_found), _REACH * tuning.keyframe_seconds)
+    start, end = min(spans, key=lambda span: max(span[0], -span[1]), default=(0.0, 0.0))
+    during = [is_found for time, is_found in track if start <= time <= end]
+    least = min(tuning.lasting_seconds, (track[-1][0] - track[0][0]) / 2) if track else 0.0
+    return end - start >= least and 2 * sum(during) >= len(during)
+
+
+def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    detections, steady = [], dict[int, Head]()
+    changed = reduce(np.logical_or, (each.changed for each in near[1:] or near))
+    changed = np.ones_like(changed) if any(each.flows is None for each in near[1:] or near) else changed
+    for person in keyframe.detections:
+        track = _track_of(person, keyframe.time, near)
         person = _with_steady_shape(person, track, changed)
         if (head := _steady_head(track)) is not None:
             steady[person.track] = Head(*head.tolist())
@@ -55,15 +104,19 @@ def _smoothed(keyframe: Keyframe, window: Iterable[Keyframe], seconds: float) ->
 
 
 def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection]], changed: Mask) -> Detection:
-    """What belongs to somebody before and after, and has not changed, does so now."""
+    """Where nothing changes, what belongs to somebody before and after does so now, and nothing else is drawn."""
     before, after = ([each for time, each in track if side * time > 0 and not each.is_assumed] for side in (-1, 1))
     if person.is_assumed or person.label != PERSON or not (before and after):
         return person
     earlier, later = reduce(united, before[::-1]), reduce(united, after)
-    box = grown(earlier.box, 0, (changed.shape[0], changed.shape[1])) or person.box
-    cells = np.stack([earlier.within(box), later.within(box)])
-    is_steady = ((cells > 0) & (cells != FRINGE)).all(0) & ~changed[slices(box)]
-    return reduce(united, filter(None, [cropped(cells[0] * is_steady, box, 0)]), person)
+    box = grown(united(earlier, person).box, 0, (changed.shape[0], changed.shape[1])) or person.box
+    cells, is_still = np.stack([earlier.within(box), later.within(box)]), ~changed[slices(box)]
+    is_theirs, now = (cells > 0) & (cells != FRINGE), person.within(box)
+    now[is_still & ~is_theirs.any(0) & (now > 0)] = FRINGE
+    person = replace(person, left=box[0], top=box[1], cells=now) if now.any() else person
+    person = reduce(united, filter(None, [cropped(cells[0] * (is_theirs.all(0) & is_still), box, 0)]), person)
+    tight = cropped(person.cells, person.box, 0) or person
+    return replace(person, left=tight.left, top=tight.top, cells=tight.cells)
 
 
 def _is_at(head: Float32Array, other: Float32Array) -> bool:

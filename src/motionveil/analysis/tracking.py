@@ -1,4 +1,4 @@
-"""Gives detections the numbers of their tracks, in two rounds as in ByteTrack (Zhang et al., ECCV 2022)."""
+"""Gives detections the numbers of their tracks. Uncertain ones are matched too (Zhang et al., ECCV 2022)."""
 
 from __future__ import annotations
 
@@ -38,16 +38,11 @@ class Tracker:
         """Number the detections of a keyframe. Those that have numbers keep them, which resumes an analysis."""
         self._advance(keyframe)
         detections = list(keyframe.detections)
-        for is_confident in (True, False):
-            taken = {each.track for each in detections}
-            free = [each for each in self.expected if each.track not in taken]
-            chosen = [
-                index
-                for index, each in enumerate(detections)
-                if not each.track and (each.score >= self._tuning.confident) == is_confident
-            ]
-            for row, column in self._matches([detections[index] for index in chosen], free):
-                detections[chosen[row]] = replace(detections[chosen[row]], track=free[column].track)
+        taken = {each.track for each in detections}
+        free = [each for each in self.expected if each.track not in taken]
+        chosen = [index for index, each in enumerate(detections) if not each.track]
+        for row, column in self._matches([detections[index] for index in chosen], free):
+            detections[chosen[row]] = replace(detections[chosen[row]], track=free[column].track)
         for index, each in enumerate(detections):
             detections[index] = each if each.track else replace(each, track=self._count + 1)
             self._count = max(self._count, detections[index].track)

@@ -22,7 +22,6 @@ class Tuning:
     fading_purity: float = 0.7  # least share of that which is a mix of the frames before and after
 
     # Tracking
-    confident: float = 0.4  # score of the detections that are matched first
     least_affinity: float = 0.15  # of a detection with the track that it continues
     colour_weight: float = 2.0  # exponent of the similarity of colours in the affinity
     colour_memory: float = 0.85  # weight of the past in the colours of a track
@@ -30,7 +29,7 @@ class Tuning:
 
     # Refinement
     convincing: float = 0.5  # best score from which a track is a person
-    still_speed: float = 0.02  # own heights per second, relative to the camera, below which a track never moves
+    lasting_seconds: float = 0.7  # for which joints and heads must be found, to be drawn
     join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
     join_distance: float = 1.0  # between them, in their heights
     same_colours: float = 0.85  # similarity of two pieces of one track

@@ -192,7 +192,7 @@ def _body(
             Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
         )
         shape = cv2.subtract(shape, cv2.min(window.mask(fingers), skin))
-    sigma = max(0.6, (0.012 if pose.sides else 0.022) * size)
+    sigma = max(0.6, (0.012 if pose.sides else 0.025) * size)
     shape = _without_crumbs(blurred(shape, sigma), 0.04 * size**2)
     if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
@@ -223,6 +223,8 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     (one, two), (neck, hips), stroke = pose.sides, pose.spine, pose.stroke
     strokes = [stroke([one.arm[0], 1.1 * neck - 0.1 * hips, two.arm[0]], [0.22] * 3)]
     strokes.append(stroke([0.8 * neck + 0.2 * hips, hips], (0.5, 0.5)))
+    if max(one.seen, two.seen) < 2:  # the hips are a guess then, and the torso may go on
+        strokes.append(stroke([hips, 3 * hips - 2 * neck], (0.9, 1.6)))
     for side in pose.sides:
         radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
         strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))

@@ -36,7 +36,8 @@ class Head(NamedTuple):
         ahead_x: The direction in which it faces.
         ahead_y: The same.
         ahead_z: The same; negative towards the camera.
-        eyes: How far they are open, from 0 to 1. Below 0, only the outline is known, and it gets no face.
+        eyes: How far they are open, from 0 to 0.99; 1 if they were not seen. Below 0, only the outline is known, and it
+            gets no face.
         mouth: How far it is open, from 0 to 1.
     """
 

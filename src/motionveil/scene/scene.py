@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from .keypoints import BODY
 
 PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
 """Labels: of people, the prefix for the classes of an object detector, and of text."""
@@ -74,6 +75,10 @@ class Detection:
     def silhouette(self) -> Mask:
         """(h, w), its cells without the fringe."""
         return np.asarray((self.cells > 0) & (self.cells != FRINGE))
+
+    @property
+    def has_joints(self) -> bool:
+        return self.keypoints is not None and bool(self.keypoints[BODY].any())
 
     def within(self, box: Box) -> UInt8Array:
         """Its cells inside any box; 0 where it has none."""

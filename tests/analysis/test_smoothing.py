@@ -1,0 +1,57 @@
+"""Landmarks along a track."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.keypoints import BODY, HANDS, KEYPOINTS
+from motionveil.scene.scene import Detection, Keyframe
+
+HAND, TORSO, LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "torso", "leg"))
+
+
+def keyframes_of(people: list[Detection]) -> list[Keyframe]:
+    """A still shot with ten keyframes per second."""
+    flows, changed = np.zeros((1, 40, 40, 2), np.float32), np.zeros((200, 200), bool)
+    return [Keyframe(n, (n / 10,), flows if n else None, changed, (each,)) for n, each in enumerate(people)]
+
+
+def person(part: int = TORSO, group: slice | None = None, size: float = 60, width: int = 60) -> Detection:
+    """A rectangle of one part, with a group of keypoints that spans this size."""
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    if group is not None:
+        keypoints[group] = np.linspace((50, 50, 1, 0), (50, 50 + size, 1, 0), len(keypoints[group]))
+    cells = np.full((100, width), part, np.uint8)
+    return Detection(40, 40, cells, 0.9, track=1, keypoints=None if group is None else keypoints)
+
+
+@pytest.mark.parametrize(
+    ("found", "kept"),
+    [
+        ("..........jjjj..........", "........................"),
+        ("....j...j...j...j...j...", "........................"),
+        (".....jjjjj..jjjjjj......", ".....jjjjjjjjjjjjj......"),
+        ("jjj", "jjj"),
+    ],
+)
+def test_joints_do_not_come_and_go(found: str, kept: str) -> None:
+    keyframes = keyframes_of([person(group=BODY if each == "j" else None) for each in found])
+    assert "".join(".j"[each.detections[0].has_joints] for each in smoothed(keyframes, Tuning())) == kept
+
+
+def test_what_joins_a_still_person_for_a_moment_is_covered_but_not_drawn() -> None:
+    keyframes = keyframes_of([person(width=90 if index == 5 else 60) for index in range(11)])
+    (steadied,) = [*smoothed(keyframes, Tuning())][5].detections
+    assert (np.count_nonzero(steadied.cells), steadied.silhouette.sum()) == (100 * 90, 100 * 60)
+
+
+@pytest.mark.parametrize(("size", "part"), [(15, LEG), (60, HAND)])
+def test_legs_beside_a_small_hand_are_no_hand(size: float, part: int) -> None:
+    keyframes, summaries = keyframes_of([person(LEG, HANDS[0], size)] * 5), dict[int, Summary]()
+    *_, last = summarise(keyframes, summaries, Tuning())
+    assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].cells == part).all()
