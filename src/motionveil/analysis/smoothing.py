@@ -14,7 +14,19 @@ import numpy as np
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, joined_spans, slices, united, whole
+from ..scene.scene import (
+    FRINGE,
+    HEAD,
+    PERSON,
+    Detection,
+    Keyframe,
+    cropped,
+    has_values,
+    joined_spans,
+    slices,
+    united,
+    whole,
+)
 from .landmarks import with_head
 from .tuning import Tuning
 
@@ -168,7 +180,13 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         expression = head[0, -2:]
         head = _steadied(head, samples, 0.25 * float(head[0, 2]))[0]
         head[2], head[-2:] = np.median([values[0, 2] for _, values in samples]), expression
+        head = head if _is_attached(Head(*head.tolist()), person) else None
     return replace(person, keypoints=keypoints if keypoints.any() else None, head=head)
+
+
+def _is_attached(head: Head, person: Detection) -> bool:
+    x, y, reach = round(head.x), round(head.y), round(1.5 * head.radius) + 1
+    return bool(has_values(person.within((x - reach, y - reach, x + reach, y + reach)), range(1, FRINGE)).any())
 
 
 def _at_present(samples: Sequence[Sample], count: int) -> Float32Array | None:
