@@ -149,7 +149,9 @@ def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
 
 def _hand(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
     """The palm with its forearm, and each finger, from back to front."""
-    at, width, depths = _points(hand), 0.124 * size_of_hand(hand), hand[:, 3].tolist()
+    at, width, depths = _points(hand), 0.134 * size_of_hand(hand), hand[:, 3].tolist()
+    for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
+        at[tip] += 0.17 * (at[tip] - at[tip - 1])
     palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
     palm.append(Stroke([at[0], at[1], at[2], (at[2] + at[5]) / 2], [1.9 * width, 1.8 * width, 1.3 * width, width]))
     palm.append(Stroke([at[1], at[5], at[17]], [1.8 * width, 1.3 * width, 1.2 * width]))
