@@ -2,9 +2,16 @@
 
 import numpy as np
 
+from motionveil.scene.frames import Subject
 from motionveil.scene.motion import FLOW_STEPS, moved, simplified
 from motionveil.scene.scene import Detection, Keyframe
 from motionveil.scene.storage import decoded, encoded
+
+
+def test_a_joint_that_is_not_seen_keeps_its_place() -> None:
+    keypoints = np.full((64, 4), (30, 40, 0, 0), np.float32)
+    view = Detection(0, 0, np.ones((9, 9), np.uint8), 1.0, keypoints=keypoints)
+    np.testing.assert_allclose(np.array(Subject([view, view], [0.5, 0.5]).keypoints()), keypoints, atol=1e-3)
 
 
 def test_flow_and_cells_are_stored_exactly(rng: np.random.Generator) -> None:

@@ -104,6 +104,8 @@ def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads, sc
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
     order = sorted((0, 1), key=lambda side: -keypoints[[WRIST + side, KNEE + side], 3].sum())
     sides, reach = [_side(keypoints, side) for side in order], reach_of(keypoints)
+    if all(each.seen < 3 for each in sides):  # without any foot, the pose network makes up knees
+        sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
     head = None if person.head is None else Head(*person.head.tolist())
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head)
     yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)

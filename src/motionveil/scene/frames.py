@@ -59,7 +59,7 @@ class Subject:
         """Those of these parts. What only one view has loses confidence with the distance from it."""
         pairs = zip(self.views, self.weights, strict=True)
         known = [
-            (view.keypoints, weight * (view.keypoints[:, 2:3] > 0))
+            (view.keypoints, weight * view.keypoints.any(1, keepdims=True))
             for view, weight in pairs
             if view.keypoints is not None
         ]
