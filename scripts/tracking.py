@@ -49,6 +49,7 @@ RULES: dict[str, dict[str, Any]] = {
     "unexplained frames are keyframes": {"unexplained_level": 255, "large_share": inf},
     "tracks wait, and are looked for closely": {"patience": 0.0},
     "colours count in tracking": {"colour_weight": 0.0},
+    "tracks that were just seen come first": {"missed": 1.0},
     "pieces of a track are joined": {"join_seconds": 0.0},
     "people who touch are divided": {"merged_share": inf},
     "gaps are bridged": {"gap_seconds": 0.0},
@@ -57,7 +58,7 @@ RULES: dict[str, dict[str, Any]] = {
     "joints and heads must last": {"lasting_seconds": 0.0},
     "nothing is carried over an abrupt change": {"abrupt_share": inf},
 }
-_NEED_NETWORKS, _NEED_TRACKING = 2, 3  # the first rules change the keyframes, the next the tracks; others only refine
+_NEED_NETWORKS, _NEED_TRACKING = 2, 4  # the first rules change the keyframes, the next the tracks; others only refine
 _MEASURES = {  # and the differences that count
     "people uncovered": 0.002,
     "scene covered": 0.0002,

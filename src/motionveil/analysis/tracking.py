@@ -89,6 +89,8 @@ class Tracker:
                 for column in np.flatnonzero(nearness).tolist():
                     affinities[row, column] = self._affinity(detection, expected[column], float(nearness[column]))
         affinities[affinities < self._tuning.least_affinity] = 0
+        # Whoever has vanished behind somebody is expected in the same place, and would take over their detections.
+        affinities *= [1 if self._tracks[each.track].time == self._time else self._tuning.missed for each in expected]
         return [pair for pair in best_pairs(affinities) if affinities[pair]]
 
     def _affinity(self, detection: Detection, expected: Detection, nearness: float) -> float:

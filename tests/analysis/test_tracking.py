@@ -1,0 +1,29 @@
+"""Which track a detection continues."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.tracking import Tracker
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.scene import Detection, Keyframe
+
+
+def person(left: int, hue: float) -> Detection:
+    colours = np.zeros(1024, np.float32)
+    colours[:2] = np.cos(hue), np.sin(hue)
+    return Detection(left, 20, np.ones((80, 30), np.uint8), 0.9, colours=colours)
+
+
+@pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), missed=1.0), 2)])
+def test_somebody_in_front_keeps_their_track_when_the_light_changes(tuning: Tuning, track: int) -> None:
+    frames = [(person(40, 0.0), person(55, 0.3)), (person(40, 0.0),), (person(40, 0.2),)]
+    tracker, flows = Tracker(tuning), np.zeros((1, 24, 24, 2), np.float32)
+    *_, last = (
+        tracker(Keyframe(index, (index / 5,), flows if index else None, np.zeros((120, 120), bool), people))
+        for index, people in enumerate(frames)
+    )
+    assert last.detections[0].track == track
