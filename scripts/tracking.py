@@ -198,8 +198,8 @@ def judge_rules(options: argparse.Namespace) -> None:
                 found = usual[0], blinded(usual[1], references)
                 base = measured(*found, Tuning(), labels)
             worse = np.subtract(measured(*found, tuning, labels), base) / [*_MEASURES.values()]
-            # Flicker is a side effect of most rules, and counts only for its own.
-            worse[-2:] *= "gap_seconds" in changes, "lasting_seconds" in changes
+            # Flicker is a side effect of most rules, and counts only for those against it.
+            worse[-2:] *= "gap_seconds" in changes or "missed" in changes, "lasting_seconds" in changes
             helps, harms = ([*compress(_MEASURES, sign * worse >= 1)] for sign in (1, -1))
             for counter, counts in ((tried, True), (helped, helps), (harmed, harms)):
                 counter[name] += bool(counts)

@@ -47,7 +47,8 @@ def test_joints_do_not_come_and_go(found: str, kept: str) -> None:
 def test_what_joins_a_still_person_for_a_moment_is_covered_but_not_drawn() -> None:
     keyframes = keyframes_of([person(width=90 if index == 5 else 60) for index in range(11)])
     (steadied,) = [*smoothed(keyframes, Tuning())][5].detections
-    assert (np.count_nonzero(steadied.cells), steadied.silhouette.sum()) == (100 * 90, 100 * 60)
+    assert np.count_nonzero(steadied.cells) == 100 * 90
+    assert steadied.silhouette.sum() == 100 * 60
 
 
 @pytest.mark.parametrize(("size", "part"), [(15, LEG), (60, HAND)])
