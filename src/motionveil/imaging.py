@@ -92,6 +92,13 @@ def distance_transform(mask: Mask) -> Float32Array:
     return cv2.distanceTransform(mask.astype(np.uint8), cv2.DIST_L2, 3)
 
 
+def nearest_values(values: UInt8Array) -> UInt8Array:
+    """A map (h, w) in which each 0 is replaced by the nearest other value."""
+    is_zero = (values == 0).view(np.uint8)
+    nearest = cv2.distanceTransformWithLabels(is_zero, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)[1]
+    return np.asarray(np.append(np.uint8(0), values[values > 0])[nearest], np.uint8)
+
+
 def components(mask: Mask) -> npt.NDArray[np.int32]:
     """The 8-connected components of a mask (h, w), numbered from 1; 0 outside."""
     return cv2.connectedComponents(mask.astype(np.uint8))[1]

@@ -18,6 +18,7 @@ from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
+from .bodies import Body, bodies_of, is_lost, with_body, with_limbs
 from .keyframes import (
     Change,
     Frame,
@@ -30,7 +31,7 @@ from .keyframes import (
     stretches_of,
     unexplained,
 )
-from .landmarks import with_colours, with_landmarks
+from .landmarks import Finder, with_colours, with_landmarks
 from .merging import separated
 from .opinion import Opinion
 from .people import PeopleFinder, joined_at_seam
@@ -44,12 +45,13 @@ from .tuning import Tuning
 
 @dataclass(frozen=True, eq=False)
 class _Look:
-    """What the networks have seen in a frame. owners: see `owners_of`."""
+    """What the networks have seen in a frame. owners: see `owners_of`. lost: bodies that are still looked for."""
 
     frame: Frame
     opinion: Opinion | None
     detections: tuple[Detection, ...]
     owners: UInt8Array
+    lost: Sequence[Body] = ()
 
 
 @dataclass(frozen=True, eq=False)
@@ -132,8 +134,9 @@ class Analyser:
             onwards = displacements(_flows(stretch))[1][0]
             end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, reference.shape))
             keyframes = []
-            for look in [*self._between(last, stretch, end), end]:
-                steps = [frame for frame in stretch if last.frame.index < frame.index <= look.frame.index]
+            for found in [*self._between(last, stretch, end), end]:
+                steps = [frame for frame in stretch if last.frame.index < frame.index <= found.frame.index]
+                look = self._with_lost_bodies(found, last, steps)
                 people = (last.owners | look.owners) > 0
                 flows = simplified(_flows(steps), union([*last.detections, *look.detections], reference.shape[:2]))
                 backwards = displacements(flows)[0][-1]
@@ -142,6 +145,30 @@ class Analyser:
                 keyframes.append(tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading)))
                 last = look
             yield keyframes
+
+    def _with_lost_bodies(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:
+        """Add those who had joints a moment ago, and have none now. steps: the frames since the keyframe before."""
+        waiting = (each for each in before.lost if look.frame.time - each.time <= self.tuning.patience)
+        bodies = [*bodies_of(before.detections, before.frame.time), *waiting]
+        if self.landmarks is None or not bodies:
+            return look
+        grid, flow = look.frame.grey.shape[:2], displacements(_flows(steps))[1][0]
+        people, bodies = (
+            [each for each in look.detections if each.label == PERSON],
+            [each.moved(flow, grid) for each in bodies],
+        )
+        if not (bodies := [each for each in bodies if is_lost(each.joints, people)]):
+            return look
+        finder = Finder.of(np.asarray(look.frame.image), self.landmarks)
+        for body in bodies:
+            people = with_body(people, body.joints, finder) if is_lost(body.joints, people) else people
+        picture, things = (
+            imaging.resize_image(finder.image, grid),
+            (each for each in look.detections if each.label != PERSON),
+        )
+        people = [each if each.colours is not None else with_colours(each, picture) for each in people]
+        lost = [each for each in bodies if is_lost(each.joints, people)]
+        return _Look(look.frame, look.opinion, (*people, *things), owners_of(people, grid), lost)
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
         """Look at frames between two keyframes, until all are explained. frames: those after the first keyframe."""
@@ -204,7 +231,9 @@ class Analyser:
         boxes = [box for source in self.sources for box in on_grid(source(image, index, opinion is None), image)]
         people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
-        people = people if self.landmarks is None else with_landmarks(people, image, grid, self.landmarks)
+        if self.landmarks is not None:
+            finder = Finder.of(image, self.landmarks)
+            people = with_limbs(with_landmarks(people, finder), finder)
         picture = imaging.resize_image(image, grid)
         return [
             with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)

@@ -15,7 +15,7 @@ from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, grown, shift_of
 from ..scene.scene import FRINGE, Box, Detection, Keyframe, area, grid_of, shared_cells, slices, united
 from ..scene.storage import Scene
-from .landmarks import with_head, with_landmarks
+from .landmarks import Finder, with_head, with_landmarks
 from .people import PeopleFinder
 from .refinement import changed_in
 from .sources import TORSO
@@ -85,7 +85,7 @@ class PersonFollower:
         found = max(self.finder.find(frame, [place])[0], key=lambda each: _mask_iou(each, expected), default=None)
         if found is None or _mask_iou(found, expected) <= least:
             return None
-        return with_head(with_landmarks([found], frame, grid_of(*frame.shape[:2]), self.landmarks)[0])
+        return with_head(with_landmarks([found], Finder.of(frame, self.landmarks))[0])
 
 
 def _mask_iou(one: Detection, other: Detection) -> float:

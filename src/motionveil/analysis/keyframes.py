@@ -13,7 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
-from ..scene.keypoints import HANDS, size_of_hand
+from ..scene.keypoints import size_of_hand
 from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import Box, Detection, grid_of, slices
 from .tuning import Tuning
@@ -122,16 +122,7 @@ def unexplained(frame: Frame, neighbours: Iterable[Neighbour], tuning: Tuning) -
 
 def gestures(first: Sequence[Detection], last: Sequence[Detection]) -> bool:
     """Whether a hand in one of two keyframes is not within its own size in the other: flow cannot follow fingers."""
-    hands = [
-        [
-            each.keypoints[hand]
-            for each in found
-            if each.keypoints is not None
-            for hand in HANDS
-            if each.keypoints[hand].any()
-        ]
-        for found in (first, last)
-    ]
+    hands = [[hand for each in found for hand in each.hands] for found in (first, last)]
     return any(
         all(np.linalg.norm((hand - other)[:, :2], axis=1).max() > size_of_hand(hand) for other in others)
         for own, others in (hands, hands[::-1])

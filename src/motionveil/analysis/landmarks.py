@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import reduce
 from itertools import islice, product
 
 import cv2
@@ -35,7 +36,7 @@ from ..scene.keypoints import (
     unit,
 )
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, PERSON, Detection, cropped, has_values, slices, united, whole
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, cropped, grid_of, has_values, slices, united, whole
 from .tracking import best_pairs
 
 _BODY_SIZE = 24  # in pixels, from which people get joints
@@ -60,15 +61,9 @@ def with_colours(person: Detection, picture: UInt8Array) -> Detection:
     return replace(person, colours=np.sqrt(counts.ravel() / max(1.0, float(counts.sum())), dtype=np.float32))
 
 
-def with_landmarks(
-    people: Sequence[Detection], frame: UInt8Array, grid: tuple[int, int], estimator: LandmarkEstimator
-) -> list[Detection]:
-    """Set the keypoints and heads of the people in a frame (H, W, 3) uint8 RGB, and refine their silhouettes."""
-    scale = min(2.0, frame.shape[0] / grid[0])
-    finder = _Finder(
-        estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
-    )
-    people, heads = _with_faces(people, finder.faces(people), grid)
+def with_landmarks(people: Sequence[Detection], finder: Finder) -> list[Detection]:
+    """Set the keypoints and heads of the people in a frame, and refine their silhouettes."""
+    people, heads = _with_faces(people, finder.faces(people), finder.grid)
     people, hands = finder.with_hands(people)
     return [
         finder.described(each, heads.get(index), hands[index], [other for other in people if other is not each])
@@ -121,13 +116,27 @@ def _without(person: Detection, mask: Mask) -> Detection:
 
 
 @dataclass(frozen=True)
-class _Finder:
+class Finder:
     """Finds landmarks in one image, which has `scale` pixels per cell. All coordinates are in cells."""
 
     estimator: LandmarkEstimator
     image: UInt8Array
     scale: float
     grid: tuple[int, int]
+
+    @classmethod
+    def of(cls, frame: UInt8Array, estimator: LandmarkEstimator) -> Finder:
+        """The finder for a frame (H, W, 3) uint8 RGB."""
+        grid = grid_of(*frame.shape[:2])
+        scale = min(2.0, frame.shape[0] / grid[0])
+        return cls(
+            estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
+        )
+
+    def pose(self, square: Square) -> Pose:
+        """The body whose hips are in the middle of a square."""
+        pose = self.estimator.pose(self.image, self._enlarged(square))
+        return pose._replace(joints=np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]]))
 
     def faces(self, people: Sequence[Detection]) -> list[Float32Array]:
         """The landmarks (468, 3) of each large face."""
@@ -180,11 +189,11 @@ class _Finder:
         if has_body and max(person.cells.shape) * self.scale >= _BODY_SIZE:
             for joints, refined, iou in self._poses(person, cells, others):
                 is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
-                body = joints[_FACE:33, [0, 1, 3, 2]]
+                body = body_of(joints)
                 agrees = (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1])
                 if agrees and _is_in_proportion(body, face, hands):
-                    keypoints[BODY], person = _with_true_legs(body, person, self.grid), refined
-                    head = _head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))
+                    keypoints[BODY], person = with_true_legs(body, person, self.grid), refined
+                    head = head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))
                     break
         head = face or (head and self._with_face(head))
         self._add_hands(keypoints, person, hands)
@@ -197,14 +206,21 @@ class _Finder:
     ) -> Iterator[tuple[Float32Array, Detection, float]]:
         """Yield joints (35, 4) that lie on somebody, and the results of `_refined`. head: its cells (n, 2)."""
         squares, has_tried = _body_squares(person, head, self.grid), False
+        with_limbs = reduce(united, (each for each in others if may_be_limb(each, person)), person)
         while squares:
-            pose = self.estimator.pose(self.image, self._enlarged(square := squares.pop(0)))
-            joints = np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]])
-            if pose.confidence > 0.5 and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], person) >= _FITTING:
+            joints, confidence, _ = pose = self.pose(square := squares.pop(0))
+            if confidence > 0.5 and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], with_limbs) >= _FITTING:
                 yield joints, *self._refined(person, others, pose, square)
-            if pose.confidence > 0.5 and not squares and not has_tried:  # the network proposes a better square
-                hips, upwards = joints[33, :2], joints[34, :2] - joints[33, :2]
-                squares, has_tried = [Square(hips, 2.5 * float(np.linalg.norm(upwards)) + 1, _angle(upwards))], True
+            if confidence > 0.5 and not squares and not has_tried:
+                squares, has_tried = [proposed_square(joints)], True
+
+    def with_fingers(self, person: Detection, hands: Sequence[Float32Array]) -> Detection:
+        """Somebody who has joints, with further hands (21, 4)."""
+        keypoints = np.array(person.keypoints)
+        new = [hand for hand in hands if not any(_is_same(hand, own) for own in person.hands)]
+        keypoints[BODY.stop :] = 0
+        self._add_hands(keypoints, person, [*person.hands, *new])
+        return replace(person, keypoints=keypoints)
 
     def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
         """Give each hand to the nearest wrist, and look for the others."""
@@ -248,9 +264,7 @@ class _Finder:
         iou = (mixed & own).sum() / (mixed | own).sum()
         # It refines the outline. It knows neither wide clothes nor close-ups, so it takes nothing from the inside.
         mixed |= imaging.distance_transform(own) > 0.04 * np.sqrt(own.sum())
-        outside = (~own).view(np.uint8)
-        nearest = cv2.distanceTransformWithLabels(outside, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)[1]
-        found = cropped(np.where(mixed, np.append(np.uint8(0), cells[own])[nearest], np.uint8(0)), box, person.score)
+        found = cropped(imaging.nearest_values(cells * own) * mixed, box, person.score)
         return (person, 0.0) if found is None else (united(person.as_fringe(), found), iou)
 
     def _with_face(self, head: Head) -> Head:
@@ -258,14 +272,16 @@ class _Finder:
         if head.ahead_z > 0.3 or 2 * head.radius * self.scale < _FACE_SIZE:
             return head
         centre = np.array([head.x + 0.4 * head.radius * head.ahead_x, head.y], np.float32)
-        face = self._face(self._enlarged(Square(centre, 3.2 * head.radius, _angle(-np.array(head[3:5])))))
+        face = self._face(self._enlarged(Square(centre, 3.2 * head.radius, angle_of(-np.array(head[3:5])))))
         return head if face is None else _head_of_face(face)
 
     def _face(self, square: Square) -> Float32Array | None:
         """The landmarks (468, 3) of the face in a square of the image; None if there is none."""
         for _ in range(2):
             face, confidence = self.estimator.face(self.image, square)
-            square = Square(face[:, :2].mean(0), 1.5 * np.ptp(face[:, :2], axis=0).max(), _angle(face[10] - face[152]))
+            square = Square(
+                face[:, :2].mean(0), 1.5 * np.ptp(face[:, :2], axis=0).max(), angle_of(face[10] - face[152])
+            )
         return self._reduced(face) if confidence > 0.5 else None
 
     def _hand(self, square: Square) -> Float32Array | None:
@@ -275,11 +291,28 @@ class _Finder:
             points, confidence = self.estimator.hand(self.image, self._enlarged(square))
             hand, depth = np.hsplit(self._reduced(points), [2])
             side = max(2 * float(np.ptp(hand, axis=0).max()), 0.55 * first.side)
-            square = Square((hand.min(0) + hand.max(0)) / 2, side, _angle(hand[9] - hand[0]))
+            square = Square((hand.min(0) + hand.max(0)) / 2, side, angle_of(hand[9] - hand[0]))
             if not 0.02 < confidence < 0.95:
                 break
         is_found = confidence > 0.6 and np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
         return np.column_stack([hand, np.ones(len(hand), np.float32), depth]) if is_found else None
+
+
+def body_of(joints: Float32Array) -> Float32Array:
+    """The keypoints (22, 4) among `Pose.joints`."""
+    return joints[_FACE:33, [0, 1, 3, 2]]
+
+
+def proposed_square(joints: Float32Array) -> Square:
+    """The square in which the pose network would rather look, given `Pose.joints`."""
+    hips, upwards = joints[33, :2], joints[34, :2] - joints[33, :2]
+    return Square(hips, 2.5 * float(np.linalg.norm(upwards)) + 1, angle_of(upwards))
+
+
+def may_be_limb(piece: Detection, person: Detection) -> bool:
+    """Whether a detection is much smaller than somebody, and has neither joints nor a face."""
+    is_small = np.count_nonzero(piece.cells) < 0.4 * np.count_nonzero(person.cells)
+    return bool(is_small) and piece.head is None and not piece.has_joints
 
 
 def _is_same(hand: Float32Array, other: Float32Array) -> bool:
@@ -293,7 +326,7 @@ def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[F
     return fits_face and all(size_of_hand(hand) < 0.8 * reach for hand in hands)
 
 
-def _with_true_legs(joints: Float32Array, person: Detection, grid: tuple[int, int]) -> Float32Array:
+def with_true_legs(joints: Float32Array, person: Detection, grid: tuple[int, int]) -> Float32Array:
     """Joints (22, 4) whose legs count as unseen where the silhouette goes on beyond them, or leaves the frame."""
     joints, reach = joints.copy(), reach_of(joints)
     legs = _points(person.cells[::2, ::2] == _LEG_PART, replace(person, left=0, top=0)) * 2 + person.box[:2]
@@ -305,7 +338,8 @@ def _with_true_legs(joints: Float32Array, person: Detection, grid: tuple[int, in
     return joints
 
 
-def _angle(upwards: Float32Array) -> float:
+def angle_of(upwards: Float32Array) -> float:
+    """The clockwise angle of a vector (x, y) from the top of the picture."""
     return float(np.arctan2(upwards[0], -upwards[1]))
 
 
@@ -326,7 +360,9 @@ def _body_squares(person: Detection, head: Float32Array, grid: tuple[int, int]) 
     upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
     if not len(head) or size < _TURNED * min(grid):
         return [upright]
-    angle = float(np.rint(_angle(head.mean(0) - _points(person.silhouette, person).mean(0)) / (np.pi / 2)) * np.pi / 2)
+    angle = float(
+        np.rint(angle_of(head.mean(0) - _points(person.silhouette, person).mean(0)) / (np.pi / 2)) * np.pi / 2
+    )
     # The network expects the hips in the middle, even if they are outside the frame.
     cut_off = Square(head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)]), height, angle)
     is_cut_off = height > (1.15 if not angle and person.box[3] >= grid[0] - 1 else 1.5) * size
@@ -340,7 +376,7 @@ def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[
             elbow, wrist = keypoints[[ELBOW + side, WRIST + side], :2]
             knuckles = keypoints[[PINKY + side, INDEX + side], :2].mean(0)
             if keypoints[WRIST + side, 2] >= VISIBLE / 2:
-                yield side, Square(knuckles, 1.25 * reach_of(keypoints), _angle(knuckles - 0.8 * wrist - 0.2 * elbow))
+                yield side, Square(knuckles, 1.25 * reach_of(keypoints), angle_of(knuckles - 0.8 * wrist - 0.2 * elbow))
         return
     arms = _points(person.cells == _ARM_PART, person)
     # Whoever shows neither head nor torso is a hand, whatever the parts say.
@@ -350,7 +386,7 @@ def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[
     for side, cells in enumerate(sorted(hands, key=lambda cells: cells[:, 0].mean())):
         centre, size = cells.mean(0), float(np.sqrt(len(cells)))
         near = arms[np.linalg.norm(arms - centre, axis=1) < 1.5 * size]
-        yield side, Square(centre, 2.6 * size, _angle(centre - near.mean(0)) if len(near) else 0.0)
+        yield side, Square(centre, 2.6 * size, angle_of(centre - near.mean(0)) if len(near) else 0.0)
 
 
 def with_head(person: Detection) -> Detection:
@@ -371,7 +407,7 @@ def with_head(person: Detection) -> Detection:
     return replace(person, head=np.array([*centre, radius, *down, 0, 0, 4 * of_hair - 2.8, -1, 0], np.float32))
 
 
-def _head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
+def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     """A head from the joints (n, 3) of the pose network, and the number of its cells."""
     ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)
     radius = float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))

@@ -56,7 +56,8 @@ class Tracker:
         for key, lost in self._tracks.items():
             candidates = () if key in present or lost.best < self._tuning.convincing else detections
             host = max(candidates, key=lambda each: shared_cells(each, lost.expected), default=None)
-            if host is not None and hides(host, lost.expected, self._tuning):
+            least = self._tuning.sliver * np.count_nonzero(lost.expected.cells)
+            if host is not None and host.label == lost.expected.label and shared_cells(host, lost.expected) >= least:
                 place = replace(host, track=key, colours=lost.expected.colours)
                 self._tracks[key] = replace(lost, expected=place, until=lost.time + self._tuning.join_seconds)
                 hosts.add(host.track)

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
-from .keypoints import BODY
+from .keypoints import BODY, HANDS
 
 PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
 """Labels: of people, the prefix for the classes of an object detector, and of text."""
@@ -79,6 +79,11 @@ class Detection:
     @property
     def has_joints(self) -> bool:
         return self.keypoints is not None and bool(self.keypoints[BODY].any())
+
+    @property
+    def hands(self) -> list[Float32Array]:
+        """The keypoints (21, 4) of each hand that is known."""
+        return [] if self.keypoints is None else [self.keypoints[each] for each in HANDS if self.keypoints[each].any()]
 
     def within(self, box: Box) -> UInt8Array:
         """Its cells inside any box; 0 where it has none."""
