@@ -18,7 +18,7 @@ from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
-from .bodies import Body, bodies_of, is_lost, with_body, with_limbs
+from .bodies import Trace, followed, traces_of, with_limbs
 from .keyframes import (
     Change,
     Frame,
@@ -51,7 +51,7 @@ class _Look:
     opinion: Opinion | None
     detections: tuple[Detection, ...]
     owners: UInt8Array
-    lost: Sequence[Body] = ()
+    lost: Sequence[Trace] = ()
 
 
 @dataclass(frozen=True, eq=False)
@@ -136,7 +136,7 @@ class Analyser:
             keyframes = []
             for found in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= found.frame.index]
-                look = self._with_lost_bodies(found, last, steps)
+                look = self._followed(found, last, steps)
                 people = (last.owners | look.owners) > 0
                 flows = simplified(_flows(steps), union([*last.detections, *look.detections], reference.shape[:2]))
                 backwards = displacements(flows)[0][-1]
@@ -146,28 +146,19 @@ class Analyser:
                 last = look
             yield keyframes
 
-    def _with_lost_bodies(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:
-        """Add those who had joints a moment ago, and have none now. steps: the frames since the keyframe before."""
+    def _followed(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:
+        """Add the bodies and hands that were there a moment ago. steps: the frames since the keyframe before."""
         waiting = (each for each in before.lost if look.frame.time - each.time <= self.tuning.patience)
-        bodies = [*bodies_of(before.detections, before.frame.time), *waiting]
-        if self.landmarks is None or not bodies:
+        if self.landmarks is None or not (traces := [*traces_of(before.detections, before.frame.time), *waiting]):
             return look
-        grid, flow = look.frame.grey.shape[:2], displacements(_flows(steps))[1][0]
-        people, bodies = (
-            [each for each in look.detections if each.label == PERSON],
-            [each.moved(flow, grid) for each in bodies],
-        )
-        if not (bodies := [each for each in bodies if is_lost(each.joints, people)]):
+        people, things = ([each for each in look.detections if (each.label == PERSON) == is_] for is_ in (True, False))
+        grid, flow = (len(look.owners), look.owners.shape[1]), displacements(_flows(steps))[1][0]
+        if not (lost := [moved for each in traces if (moved := each.moved(flow, grid)).is_lost(people)]):
             return look
         finder = Finder.of(np.asarray(look.frame.image), self.landmarks)
-        for body in bodies:
-            people = with_body(people, body.joints, finder) if is_lost(body.joints, people) else people
-        picture, things = (
-            imaging.resize_image(finder.image, grid),
-            (each for each in look.detections if each.label != PERSON),
-        )
+        people, picture = followed(people, lost, finder), imaging.resize_image(finder.image, grid)
         people = [each if each.colours is not None else with_colours(each, picture) for each in people]
-        lost = [each for each in bodies if is_lost(each.joints, people)]
+        lost = [each for each in lost if each.is_body and each.is_lost(people)]
         return _Look(look.frame, look.opinion, (*people, *things), owners_of(people, grid), lost)
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
@@ -232,8 +223,7 @@ class Analyser:
         people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:
-            finder = Finder.of(image, self.landmarks)
-            people = with_limbs(with_landmarks(people, finder), finder)
+            people = with_limbs(with_landmarks(people, Finder.of(image, self.landmarks)), grid)
         picture = imaging.resize_image(image, grid)
         return [
             with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)

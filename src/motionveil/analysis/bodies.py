@@ -1,6 +1,6 @@
-"""What joints say about silhouettes. A body is near where it just was, and a limb is its owner's.
+"""Bodies and hands are near where they just were, and a limb is part of the body whose bones run through it.
 
-The pose network follows people whom the segmenter loses, or sees in pieces: against the light, or in rare poses.
+So the landmark networks follow those whom the segmenter loses, or sees in pieces: against the light, or in rare poses.
 """
 
 from __future__ import annotations
@@ -17,129 +17,157 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import Square
-from ..scene.keypoints import ANKLE, BODY, ELBOW, HIP, INDEX, KEYPOINTS, KNEE, SHOULDER, TOE, VISIBLE, WRIST, reach_of
+from ..scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    HIP,
+    INDEX,
+    KEYPOINTS,
+    KNEE,
+    SHOULDER,
+    TOE,
+    VISIBLE,
+    WRIST,
+    reach_of,
+)
 from ..scene.scene import FRINGE, Detection, cropped, slices, united, whole
-from .landmarks import Finder, angle_of, body_of, head_of_pose, may_be_limb, proposed_square, with_true_legs
+from .landmarks import (
+    Finder,
+    angle_of,
+    body_of,
+    head_of_pose,
+    is_same_hand,
+    may_be_limb,
+    proposed_square,
+    with_more_hands,
+    with_true_legs,
+)
 
+GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
 _SURE, _SETTLED = 0.98, 0.25  # the least confidence of a pose, and its largest move at a second look, in upper arms
-_GROWTH = 1.35  # factor by which the size of a body may change between keyframes
 _SIDE = 9.0  # of the square around a body, in upper arms
 _REACH = 8  # least length of an upper arm, in pixels
 _SCORE = 0.45  # of somebody whom only the pose network sees: too low to make a track convincing
-_BONES = {
-    "torso": (SHOULDER, HIP),
-    "leg": (HIP, KNEE, ANKLE, TOE),
-    "arm": (SHOULDER, ELBOW, WRIST),
-    "hand": (WRIST, INDEX),
-}
+_ARM, _LEG = (SHOULDER, ELBOW, WRIST, INDEX), (HIP, KNEE, ANKLE, TOE)
+_TRUNK = [SHOULDER, SHOULDER + 1, HIP + 1, HIP]
 
 
-class Body(NamedTuple):
-    """The joints (22, 4) that somebody had at a time."""
+class Trace(NamedTuple):
+    """Where a body (22, 4) or a hand (21, 4) was at a time."""
 
     time: float
-    joints: Float32Array
+    points: Float32Array
 
-    def moved(self, flow: Float32Array, grid: tuple[int, ...]) -> Body:
-        """Move it by the mean of a flow (h, w, 2) at its joints."""
+    @property
+    def is_body(self) -> bool:
+        return len(self.points) == BODY.stop
+
+    def moved(self, flow: Float32Array, grid: tuple[int, int]) -> Trace:
+        """Move it by the mean of a flow (h, w, 2) at its points."""
         scale = np.divide(flow.shape[1::-1], grid[::-1], dtype=np.float32)
-        shift = imaging.sample(flow, self.joints[None, :, :2] * scale).mean((0, 1)) / scale
-        return self._replace(joints=self.joints + np.pad(shift, (0, 2)))
+        shift = imaging.sample(flow, self.points[None, :, :2] * scale).mean((0, 1)) / scale
+        return self._replace(points=self.points + np.pad(shift, (0, 2)))
+
+    def is_lost(self, people: Iterable[Detection]) -> bool:
+        """Whether none of these people has it."""
+        others = (each.points for each in traces_of(people, self.time) if each.is_body == self.is_body)
+        if not self.is_body:
+            return not any(is_same_hand(self.points, each) for each in others)
+        return all(np.linalg.norm((each - self.points)[_TRUNK, :2].mean(0)) > reach_of(self.points) for each in others)
 
 
-def bodies_of(people: Iterable[Detection], time: float) -> list[Body]:
-    """Those who have joints in a keyframe."""
-    return [Body(time, each.keypoints[BODY]) for each in people if each.keypoints is not None and each.has_joints]
+def traces_of(people: Iterable[Detection], time: float) -> list[Trace]:
+    """The bodies and hands of the people in a keyframe."""
+    found = ([each.keypoints[BODY], *each.hands] for each in people if each.keypoints is not None)
+    return [Trace(time, points) for each in found for points in each if points.any()]
 
 
-def is_lost(joints: Float32Array, people: Sequence[Detection]) -> bool:
-    """Whether a body (22, 4) has hips, which the pose network needs, and none of these people has its joints."""
-    trunk = [SHOULDER, SHOULDER + 1, HIP, HIP + 1]
-    distances = (np.linalg.norm((other.joints - joints)[trunk, :2].mean(0)) for other in bodies_of(people, 0))
-    return bool(joints[HIP : HIP + 2, 2].min() >= VISIBLE and min(distances, default=np.inf) > reach_of(joints))
-
-
-def with_body(people: Sequence[Detection], last: Float32Array, finder: Finder) -> list[Detection]:
-    """Look for a lost body near its last joints (22, 4). Detections without joints that lie in it become its parts."""
-    found = _settled(last, finder) if reach_of(last) * finder.scale >= _REACH else None
-    if found is None or not is_lost(body_of(found[0]), people):
-        return [*people]
-    joints, mask = found
-    near = imaging.dilate(mask, 0.4 * reach_of(last))
-    pieces = [each for each in people if not each.has_joints and _share_in(each, near) > 0.7]
-    others = [each for each in people if each not in pieces]
-    faces, size = [each.head for each in pieces if each.head is not None], mask.sum()
-    for each in others:
-        mask &= np.isin(each.within(whole(finder.grid)), (0, FRINGE))
-    # Where two people touch, the pose network outlines both.
-    if (
-        len(faces) > 1
-        or mask.sum() < 0.7 * size
-        or not (body := cropped(mask.view(np.uint8), whole(mask.shape), _SCORE))
-    ):
-        return [*people]
-    head = faces[0] if faces else np.array(head_of_pose(joints[:, :3], reach_of(last), size // 12), np.float32)
-    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
-    body = replace(body, cells=body.cells * _parts(body_of(joints), head, finder.grid)[slices(body.box)], head=head)
-    keypoints[BODY] = with_true_legs(body_of(joints), body, finder.grid)
-    body = reduce(united, (each.as_fringe() for each in pieces), replace(body, keypoints=keypoints))
-    return [*others, finder.with_fingers(body, [hand for each in pieces for hand in each.hands])]
+def followed(people: Sequence[Detection], traces: Iterable[Trace], finder: Finder) -> list[Detection]:
+    """The people in a frame, with the bodies and hands that are found where these traces point."""
+    people = [*people]
+    for trace in (each for each in sorted(traces, key=lambda each: not each.is_body) if each.is_lost(people)):
+        if not trace.is_body:
+            people = finder.with_hand_again(people, trace.points)
+        elif (found := _settled(trace.points, finder)) and Trace(trace.time, body_of(found[0])).is_lost(people):
+            people = _with_body(people, *found)
+    return people
 
 
 def _settled(last: Float32Array, finder: Finder) -> tuple[Float32Array, Mask] | None:
     """The joints (35, 4) and the silhouette of a pose that the network finds again in the square that it proposes."""
     hips, reach = last[HIP : HIP + 2, :2].mean(0), reach_of(last)
+    if last[HIP : HIP + 2, 2].min() < VISIBLE or reach * finder.scale < _REACH:  # it cannot follow close-ups
+        return None
     square, before = Square(hips, _SIDE * reach, angle_of(last[: SHOULDER + 2, :2].mean(0) - hips)), None
     for _ in range(3):
-        pose = finder.pose(square)
-        body = body_of(pose.joints)
-        if pose.confidence < 0.5 or not (is_seen := body[:, 2] >= VISIBLE).any():
+        joints, confidence, silhouette = finder.pose(square)
+        body = body_of(joints)
+        if confidence < 0.5 or not (is_seen := body[:, 2] >= VISIBLE).any():
             break
         moved = np.inf if before is None else np.linalg.norm((body - before)[is_seen, :2], axis=1).mean()
-        if pose.confidence >= _SURE and moved < _SETTLED * reach and 1 / _GROWTH < reach_of(body) / reach < _GROWTH:
-            return pose.joints, cv2.warpAffine(pose.silhouette, square.matrix(256), finder.grid[::-1]) > 0.5
-        square, before = proposed_square(pose.joints), body
+        if confidence >= _SURE and moved < _SETTLED * reach and 1 / GROWTH < reach_of(body) / reach < GROWTH:
+            return joints, cv2.warpAffine(silhouette, square.matrix(len(silhouette)), finder.grid[::-1]) > 0.5
+        square, before = proposed_square(joints), body
     return None
 
 
+def _with_body(people: list[Detection], joints: Float32Array, mask: Mask) -> list[Detection]:
+    """Add a result of `_settled`. Detections without joints that lie in it become parts of it."""
+    grid, size, keypoints = (len(mask), mask.shape[1]), int(mask.sum()), np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[BODY] = body_of(joints)
+    near = imaging.dilate(mask, 0.4 * reach_of(keypoints))
+    pieces = [each for each in people if not each.has_joints and _share_in(each, near[slices(each.box)]) > 0.7]
+    others, faces = (
+        [each for each in people if each not in pieces],
+        [each.head for each in pieces if each.head is not None],
+    )
+    for each in others:
+        mask[slices(each.box)] &= ~each.silhouette
+    head = faces[0] if faces else np.array(head_of_pose(joints[:, :3], reach_of(keypoints), size // 12), np.float32)
+    body = cropped(mask * _parts(keypoints, head, grid), whole(grid), _SCORE)
+    if body is None or len(faces) > 1 or mask.sum() < 0.7 * size:  # where people touch, the pose network outlines both
+        return people
+    keypoints[BODY] = with_true_legs(keypoints[BODY], body, grid)
+    body = reduce(united, (each.as_fringe() for each in pieces), replace(body, keypoints=keypoints, head=head))
+    return [*others, with_more_hands(body, [hand for each in pieces for hand in each.hands], grid[1])]
+
+
 def _share_in(person: Detection, mask: Mask) -> float:
-    own = person.silhouette if person.silhouette.any() else person.cells > 0
-    return float(mask[slices(person.box)][own].mean())
+    """The share of somebody that lies in a mask (h, w) of their box."""
+    return float(mask[person.silhouette if person.silhouette.any() else person.cells > 0].mean())
 
 
-def _parts(joints: Float32Array, head: Float32Array, grid: tuple[int, int]) -> UInt8Array:
+def _parts(keypoints: Float32Array, head: Float32Array, grid: tuple[int, int]) -> UInt8Array:
     """(rows, columns), the part whose bone is nearest to each cell."""
-    bones, points = np.zeros(grid, np.uint8), np.rint(joints[:, :2]).astype(np.int32)
-    for name, chain in _BONES.items():
-        lines = [points[np.add(chain, side)] for side in (0, 1)]
-        cv2.polylines(
-            bones, lines, False, 1 + BODY_PARTS.index(name), 1 + int(reach_of(joints) / 3) * (name == "torso")
-        )
+    bones, points = np.zeros(grid, np.uint8), np.rint(keypoints[:, :2]).astype(np.int32)
+    cv2.fillConvexPoly(bones, points[_TRUNK], 1 + BODY_PARTS.index("torso"))
+    for (name, chain), side in product({"leg": _LEG, "arm": _ARM[:3], "hand": _ARM[2:]}.items(), (0, 1)):
+        cv2.polylines(bones, [points[np.add(chain, side)]], False, 1 + BODY_PARTS.index(name))
     cv2.circle(bones, (round(head[0]), round(head[1])), round(1.2 * head[2]), 1 + BODY_PARTS.index("cheek"), cv2.FILLED)
     return imaging.nearest_values(bones)
 
 
-def with_limbs(people: Sequence[Detection], finder: Finder) -> list[Detection]:
-    """Give arms and legs that were detected on their own to the bodies whose bones run through them."""
+def with_limbs(people: Sequence[Detection], grid: tuple[int, int]) -> list[Detection]:
+    """Give arms and legs that were detected on their own to their owners."""
     joined = [*people]
     for owner in (each for each in people if each.has_joints):
-        if limbs := [each for each in joined if may_be_limb(each, owner) and _is_on_bones(each, owner)]:
-            complete = finder.with_fingers(
-                reduce(united, limbs, owner), [hand for each in limbs for hand in each.hands]
+        limbs = [each for each in joined if may_be_limb(each, owner) and _is_on_bones(each, np.array(owner.keypoints))]
+        if limbs:
+            complete = with_more_hands(
+                reduce(united, limbs, owner), [hand for each in limbs for hand in each.hands], grid[1]
             )
             joined = [complete if each is owner else each for each in joined if each not in limbs]
     return joined
 
 
-def _is_on_bones(piece: Detection, owner: Detection) -> bool:
-    """Whether a piece has one of somebody's wrists or ankles, and little else than what is near their limbs."""
-    assert owner.keypoints is not None
+def _is_on_bones(piece: Detection, keypoints: Float32Array) -> bool:
+    """Whether a piece has one of these wrists or ankles, and little else than what is near these limbs."""
     near, has_joint = np.zeros(piece.cells.shape, np.uint8), False
-    for name, side in product(("arm", "leg"), (0, 1)):
-        chain = owner.keypoints[np.add(_BONES[name] + (INDEX,) * (name == "arm"), side)]
-        points = np.rint(chain[:, :2] - piece.box[:2]).astype(np.int32)
-        if chain[2, 2] >= VISIBLE:
-            cv2.polylines(near, [points], False, 1, round(1.1 * reach_of(owner.keypoints)))
+    for limb in (keypoints[np.add(chain, side)] for chain, side in product((_ARM, _LEG), (0, 1))):
+        if limb[2, 2] >= VISIBLE:
+            points = np.rint(limb[:, :2] - piece.box[:2]).astype(np.int32)
+            cv2.polylines(near, [points], False, 1, round(1.1 * reach_of(keypoints)))
             x, y = (points[2] + piece.box[:2]).tolist()
             has_joint |= piece.within((x, y, x + 1, y + 1)).item() not in (0, FRINGE)
-    return has_joint and bool(near[piece.silhouette].mean() > 0.7)
+    return has_joint and _share_in(piece, near.view(bool)) > 0.7

@@ -47,6 +47,7 @@ _TURNED = 0.2  # of the short side, from which parts tell reliably which way is 
 _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a head
 _FACE = 11  # the number of joints of the pose network that lie in the face
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
+_FOLLOWED = 0.9  # least confidence of a hand that nothing but its last place points to
 _FACE_PART, _HAND_PART, _ARM_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
@@ -159,7 +160,7 @@ class Finder:
         size = np.array(self.image.shape[1::-1], np.float32)
         for palm in self.estimator.palms(self.image, Square((size - 1) * np.float32(0.5), float(size.max()))):
             hand = self._hand(Square(self._reduced(palm.centre), palm.side / self.scale, palm.angle))
-            if hand is None or any(_is_same(hand, other) for each in hands for other in each):
+            if hand is None or any(is_same_hand(hand, other) for each in hands for other in each):
                 continue
             shares = [self._share_on(hand, each, round(0.3 * size_of_hand(hand))) for each in people]
             if max(shares) >= 0.5 and len(own := hands[int(np.argmax(shares))]) < 2:
@@ -214,26 +215,23 @@ class Finder:
             if confidence > 0.5 and not squares and not has_tried:
                 squares, has_tried = [proposed_square(joints)], True
 
-    def with_fingers(self, person: Detection, hands: Sequence[Float32Array]) -> Detection:
-        """Somebody who has joints, with further hands (21, 4)."""
-        keypoints = np.array(person.keypoints)
-        new = [hand for hand in hands if not any(_is_same(hand, own) for own in person.hands)]
-        keypoints[BODY.stop :] = 0
-        self._add_hands(keypoints, person, [*person.hands, *new])
-        return replace(person, keypoints=keypoints)
+    def with_hand_again(self, people: Sequence[Detection], last: Float32Array) -> list[Detection]:
+        """Look for a hand where it just was, at (21, 4), and give it to the person on whom it lies."""
+        hand = self._hand(_square_of_hand(last, 2 * size_of_hand(last)), _FOLLOWED)
+        if hand is None or any(is_same_hand(hand, other) for each in people for other in each.hands):
+            return [*people]
+        owner = max(people, key=lambda each: self._share_on(hand, each), default=None)
+        is_theirs = owner is not None and len(owner.hands) < 2 and self._share_on(hand, owner) >= _FITTING
+        return [with_more_hands(each, [hand], self.grid[1]) if each is owner and is_theirs else each for each in people]
 
     def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
-        """Give each hand to the nearest wrist, and look for the others."""
+        """Set the hands that are known, and look for the others."""
         squares = dict(_hand_squares(person, keypoints))
-        # Without joints, the left hand is the one that is further left.
-        wrists = keypoints[WRIST : WRIST + 2, :2] if keypoints[BODY].any() else np.array([[0, 0], [self.grid[1], 0]])
-        distances = np.linalg.norm(np.reshape([hand[0, :2] for hand in hands], (-1, 1, 2)) - wrists, axis=2)
-        for index, side in best_pairs(-(distances**2)):
-            keypoints[HANDS[side]] = hands[index]
+        _set_hands(keypoints, hands, self.grid[1])
         for side, square in squares.items():
             if square.side * self.scale >= 2.5 * _HAND_SIZE and not keypoints[HANDS[side]].any():
                 hand, other = self._hand(square), keypoints[HANDS[1 - side]]
-                is_own = hand is not None and not (other.any() and _is_same(hand, other))
+                is_own = hand is not None and not (other.any() and is_same_hand(hand, other))
                 if hand is not None and is_own and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
                     keypoints[HANDS[side]] = hand
 
@@ -284,17 +282,16 @@ class Finder:
             )
         return self._reduced(face) if confidence > 0.5 else None
 
-    def _hand(self, square: Square) -> Float32Array | None:
+    def _hand(self, square: Square, least: float = 0.6) -> Float32Array | None:
         """The keypoints (21, 4) of the hand in a square; None if there is none. A poor square is corrected once."""
         first = square
         for _ in range(2):
             points, confidence = self.estimator.hand(self.image, self._enlarged(square))
             hand, depth = np.hsplit(self._reduced(points), [2])
-            side = max(2 * float(np.ptp(hand, axis=0).max()), 0.55 * first.side)
-            square = Square((hand.min(0) + hand.max(0)) / 2, side, angle_of(hand[9] - hand[0]))
+            square = _square_of_hand(hand, 0.55 * first.side)
             if not 0.02 < confidence < 0.95:
                 break
-        is_found = confidence > 0.6 and np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
+        is_found = confidence > least and np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
         return np.column_stack([hand, np.ones(len(hand), np.float32), depth]) if is_found else None
 
 
@@ -315,7 +312,34 @@ def may_be_limb(piece: Detection, person: Detection) -> bool:
     return bool(is_small) and piece.head is None and not piece.has_joints
 
 
-def _is_same(hand: Float32Array, other: Float32Array) -> bool:
+def with_more_hands(person: Detection, hands: Sequence[Float32Array], width: int) -> Detection:
+    """Somebody with further hands (21, 4); with two at most. width: of the grid."""
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[BODY] = 0 if person.keypoints is None else person.keypoints[BODY]
+    _set_hands(
+        keypoints,
+        [*person.hands, *(new for new in hands if not any(is_same_hand(new, own) for own in person.hands))],
+        width,
+    )
+    return replace(person, keypoints=keypoints if keypoints.any() else None)
+
+
+def _set_hands(keypoints: Float32Array, hands: Sequence[Float32Array], width: int) -> None:
+    """Give each hand to the nearest wrist. Without joints, the left hand is the one that is further left."""
+    wrists = keypoints[WRIST : WRIST + 2, :2] if keypoints[BODY].any() else np.array([[0, 0], [width, 0]])
+    distances = np.linalg.norm(np.reshape([hand[0, :2] for hand in hands], (-1, 1, 2)) - wrists, axis=2)
+    for index, side in best_pairs(-(distances**2)):
+        keypoints[HANDS[side]] = hands[index]
+
+
+def _square_of_hand(hand: Float32Array, least: float) -> Square:
+    points = hand[:, :2]
+    side = max(2 * float(np.ptp(points, axis=0).max()), least)
+    return Square((points.min(0) + points.max(0)) / 2, side, angle_of(points[9] - points[0]))
+
+
+def is_same_hand(hand: Float32Array, other: Float32Array) -> bool:
+    """Whether the landmarks (21, 4) of two hands are about in the same places."""
     return bool(np.linalg.norm((hand - other)[:, :2], axis=1).mean() < 0.6 * size_of_hand(other))
 
 
@@ -360,9 +384,8 @@ def _body_squares(person: Detection, head: Float32Array, grid: tuple[int, int]) 
     upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
     if not len(head) or size < _TURNED * min(grid):
         return [upright]
-    angle = float(
-        np.rint(angle_of(head.mean(0) - _points(person.silhouette, person).mean(0)) / (np.pi / 2)) * np.pi / 2
-    )
+    upwards = head.mean(0) - _points(person.silhouette, person).mean(0)
+    angle = float(np.rint(angle_of(upwards) / (np.pi / 2)) * np.pi / 2)
     # The network expects the hips in the middle, even if they are outside the frame.
     cut_off = Square(head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)]), height, angle)
     is_cut_off = height > (1.15 if not angle and person.box[3] >= grid[0] - 1 else 1.5) * size

@@ -27,12 +27,12 @@ from ..scene.scene import (
     united,
     whole,
 )
+from .bodies import GROWTH
 from .landmarks import with_head
 from .tuning import Tuning
 
 _REACH = 2.1  # keyframes before and after, at their usual distance
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
-_GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 
@@ -105,10 +105,10 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         track = _track_of(person, keyframe.time, near)
         person = _with_steady_shape(person, track, changed)
         if (head := _steady_head(track)) is not None:
+            is_borne_out = person.has_joints and person.is_recognised
+            is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
+            head = person.head if is_own and person.head is not None else head
             steady[person.track] = Head(*head.tolist())
-            head = (
-                person.head if person.head is not None and person.head[-2] >= 0 and _is_at(person.head, head) else head
-            )
             track = [(time, each if time else replace(each, head=head)) for time, each in track]
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         detections.append(person if is_bare else _with_neighbours(person, track))
@@ -169,7 +169,7 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         samples = [(time, values) for time, values in known if values.any()]
         if group == BODY and samples:  # nobody changes their size within a second
             sizes = np.log([reach_of(values) for _, values in samples])
-            samples = [*compress(samples, abs(sizes - np.median(sizes)) < np.log(_GROWTH))]
+            samples = [*compress(samples, abs(sizes - np.median(sizes)) < np.log(GROWTH))]
         if (now := _at_present(samples, len(track))) is not None:
             keypoints[group] = _steadied(now, samples, _JITTER * float(np.ptp(now[:, :2], axis=0).max()) + 0.5)
     samples = [(time, each.head[None]) for time, each in track if each.head is not None]

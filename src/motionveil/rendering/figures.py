@@ -186,7 +186,7 @@ def _body(
         window.fill(above, centre + down * np.array([1.2 - 2.6j, 1.2 + 2.6j, -3 + 2j, -3 - 2j]), 255)
         shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        window.fill(colours, _below_waist(part([_LEG]), whole, window), outfit.trousers)
+        _add_trousers(colours, part([_LEG]), whole, outfit, window)
     if pose.sides:
         shape = _fitted(shape, part([_LEG] * (min(side.seen for side in pose.sides) < 3)), pose, window)
         _dress(colours, pose, outfit, window)
@@ -207,16 +207,20 @@ def _body(
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
 
 
-def _below_waist(legs: UInt8Array, whole: UInt8Array, window: Window) -> list[complex]:
-    """A polygon with a straight waist, and about as much of a silhouette as the mask of its legs has."""
+def _add_trousers(colours: UInt8Array, legs: UInt8Array, whole: UInt8Array, outfit: Outfit, window: Window) -> None:
+    """Paint trousers with a straight waist onto about as much of a silhouette as the mask of its legs has."""
     top, bottom = cv2.moments(cv2.subtract(whole, legs)), cv2.moments(legs)
     share = bottom["m00"] / (top["m00"] + bottom["m00"] + 1e-6)
-    waist, down = complex(0, -9 if share > 0.5 else window.shape[0] + 9), 1j
-    if 0.12 < share < 0.88:
-        upper, lower = (complex(each["m10"], each["m01"]) / each["m00"] for each in (top, bottom))
-        waist, down = lower + share * (upper - lower), direction(lower - upper)
-    corners = (waist + 2 * max(window.shape) * down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j))
-    return [window.origin + each / window.scale for each in corners]
+    # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
+    upper, lower = (
+        [np.interp(share, limits, pair) for pair in zip(*outfit, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))
+    )
+    colours[:] = upper
+    if 0.05 < share < 0.95:
+        above, below = (complex(each["m10"], each["m01"]) / each["m00"] for each in (top, bottom))
+        waist, down = below + share * (above - below), direction(below - above)
+        corners = (waist + 2 * max(window.shape) * down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j))
+        window.fill(colours, [window.origin + each / window.scale for each in corners], lower)
 
 
 def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
