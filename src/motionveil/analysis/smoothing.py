@@ -100,10 +100,11 @@ def _lasts(track: Sequence[tuple[float, bool]], tuning: Tuning) -> bool:
 def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     detections, steady = [], dict[int, Head]()
     changed = reduce(np.logical_or, (each.changed for each in near[1:] or near))
-    changed = np.ones_like(changed) if any(each.flows is None for each in near[1:] or near) else changed
+    # Single unchanged cells amid motion are chance.
+    is_still = cv2.blur(changed * np.uint8(255), (7, 7)) < 64 * all(each.flows is not None for each in near[1:] or near)
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
-        person = _with_steady_shape(person, track, changed)
+        person = _with_steady_shape(person, track, is_still)
         if (head := _steady_head(track)) is not None:
             is_borne_out = person.has_joints and person.is_recognised
             is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
@@ -115,14 +116,14 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     return replace(keyframe, detections=tuple(_with_own_head(each, steady, keyframe.grid) for each in detections))
 
 
-def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection]], changed: Mask) -> Detection:
+def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection]], is_still: Mask) -> Detection:
     """Where nothing changes, what belongs to somebody before and after does so now, and nothing else is drawn."""
     before, after = ([each for time, each in track if side * time > 0 and not each.is_assumed] for side in (-1, 1))
     if person.is_assumed or person.label != PERSON or not (before and after):
         return person
     earlier, later = reduce(united, before[::-1]), reduce(united, after)
-    box = grown(united(earlier, person).box, 0, (changed.shape[0], changed.shape[1])) or person.box
-    cells, is_still = np.stack([earlier.within(box), later.within(box)]), ~changed[slices(box)]
+    box = grown(united(earlier, person).box, 0, is_still.shape) or person.box
+    cells, is_still = np.stack([earlier.within(box), later.within(box)]), is_still[slices(box)]
     is_theirs, now = (cells > 0) & (cells != FRINGE), person.within(box)
     now[is_still & ~is_theirs.any(0) & (now > 0)] = FRINGE
     person = replace(person, left=box[0], top=box[1], cells=now) if now.any() else person
