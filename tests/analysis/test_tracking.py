@@ -27,3 +27,13 @@ def test_somebody_in_front_keeps_their_track_when_the_light_changes(tuning: Tuni
         for index, people in enumerate(frames)
     )
     assert last.detections[0].track == track
+
+
+def test_a_lost_track_does_not_move_on_with_somebody_whose_box_only_passes_over_it() -> None:
+    corner = np.ones((80, 70), np.uint8)
+    corner[:75, 30:] = 0
+    passer = replace(person(0, 0.0), cells=corner)
+    tracker, flows = Tracker(Tuning()), np.zeros((1, 24, 24, 2), np.float32)
+    for index, people in enumerate([(passer, person(40, 0.3)), (passer,)]):
+        tracker(Keyframe(index, (index / 5,), flows if index else None, np.zeros((120, 120), bool), people))
+    assert [each.left for each in tracker.expected] == [0, 40]
