@@ -72,7 +72,7 @@ def test_pieces_become_one_body_and_stay_covered() -> None:
 
 
 @pytest.mark.parametrize(
-    "options", [{"confidence": 0.9}, {"drift": 8}, {"points": JOINTS * np.float32([0.6, 0.6, 1, 1])}]
+    "options", [{"confidence": 0.9}, {"drift": 8}, {"points": JOINTS * np.array([0.6, 0.6, 1, 1], np.float32)}]
 )
 def test_a_pose_that_is_unsure_or_restless_or_of_another_size_makes_up_nobody(options: dict[str, Any]) -> None:
     assert found([], **options) == []

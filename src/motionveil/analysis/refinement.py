@@ -280,6 +280,7 @@ def _followed(
         return None
     # What is uncertain is covered, but no figure is made up for it.
     is_evident = not is_behind and (is_brief or (is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2))
+    is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
     assumed = place if is_evident else place.as_fringe()
     if gap is not None:  # flow lags behind those who are small and fast
         way = [

@@ -83,18 +83,18 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             start, last, matrix, is_open = time, time, np.eye(3), True
         else:
             later = _warped(_seen(canvas_of(frame), hidden, np.zeros_like(plate)), np.linalg.pinv(matrix))
-            cv2.copyTo(_in_light_of(plate, later), (plate[..., 3] < later[..., 3]).view(np.uint8), plate)
+            cv2.copyTo(later, ((plate[..., 3] < later[..., 3]) & _agree(plate, later)).view(np.uint8), plate)
             last = time if plate[::4, ::4, 3].min() < 255 else np.inf
     if is_open and plate is not None:
         yield plate
 
 
-def _in_light_of(plate: UInt8Array, later: UInt8Array) -> UInt8Array:
-    """A plate (H, W, 4) with the local brightness of another, as exposure and daylight change between frames."""
+def _agree(plate: UInt8Array, other: UInt8Array) -> Mask:
+    """Where two plates (H, W, 4) look alike nearby. They do not if the exposure has changed, or the camera was lost."""
     size = max(1, len(plate) // 16), max(1, plate.shape[1] // 16)
-    one, two = (imaging.resize_image(each, size).astype(np.float32) for each in (plate, later))
-    offset = inpainted(one - two, np.minimum(one, two)[..., 3] > 254, 0.0)
-    return np.asarray(cv2.add(later, imaging.resize_map(offset, plate.shape), dtype=cv2.CV_8U), np.uint8)
+    one, two = (imaging.resize_image(each, size).astype(np.float32) for each in (plate, other))
+    around = inpainted(one - two, np.minimum(one, two)[..., 3] > 254, 0.0)
+    return np.asarray(imaging.resize_map(np.abs(around[..., :3]).max(2), plate.shape) < (_SAME + _OTHER) / 2)
 
 
 class CleanPlate:

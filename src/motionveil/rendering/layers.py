@@ -104,7 +104,7 @@ def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
         return
     matrix = np.array([[zoom, 0, corner.real - left], [0, zoom, corner.imag - top]])
     placed = cv2.warpAffine(layer.pixels, matrix, inside.shape[1::-1], borderMode=cv2.BORDER_REPLICATE)
-    ramp = ((np.arange(256, dtype=np.float32) / 255 - 0.5) * max(1.5, layer.edge * zoom) + 0.5).clip(0, 1)
+    ramp = ((np.arange(256, dtype=np.float32) / 255 - 0.5) * max(2.5, layer.edge * zoom) + 0.5).clip(0, 1)
     alpha = cv2.LUT(cv2.extractChannel(placed, 3), ramp * np.float32(layer.opacity))
     cv2.blendLinear(cv2.cvtColor(placed, cv2.COLOR_RGBA2RGB), inside, alpha, 1 - alpha, inside)
 

@@ -43,7 +43,7 @@ class Subject:
             return None
         cells = [(each := view.within(box)) * has_values(each, parts) for view in self.views]
         first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))
-        share = max(0.55, self.weights[0] / sum(self.weights))  # halfway, the first view prevails
+        share = max(0.7, self.weights[0] / sum(self.weights))  # the first view prevails, or both would be translucent
         shares = cv2.addWeighted(first, share, last, 1 - share, 0, dtype=cv2.CV_32F)
         if shares.max() <= 0.5:
             return None
