@@ -33,7 +33,8 @@ class Estimator:
     def pose(self, image: UInt8Array, square: Square) -> Pose:
         self.calls += 1
         others = np.array([[100, 45, 0, 1]] * 11 + [[100, 100, 0, 1], [100, 30, 0, 1]])
-        joints = np.vstack([others[:11], JOINTS[:, [0, 1, 3, 2]], others[11:]]) + (self.calls * self.drift, 0, 0, 0)
+        joints = np.vstack([others[:11], JOINTS[:, [0, 1, 3, 2]], others[11:]])
+        joints[:, 0] += self.calls * self.drift
         rows, columns = np.mgrid[:256, :256]
         x, y = np.tensordot(square.matrix(256), [columns, rows, np.ones_like(rows)], 1)
         return Pose(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -56,3 +58,17 @@ def test_legs_beside_a_small_hand_are_no_hand(size: float, part: int) -> None:
     keyframes, summaries = keyframes_of([person(LEG, HANDS[0], size)] * 5), dict[int, Summary]()
     *_, last = summarise(keyframes, summaries, Tuning())
     assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].cells == part).all()
+
+
+def test_legs_that_are_missed_for_a_moment_stay_covered_though_they_move() -> None:
+    people = [replace(person(), cells=person().cells[: 40 if index == 5 else 100]) for index in range(11)]
+    keyframes = [replace(each, changed=~each.changed) for each in keyframes_of(people)]
+    (steadied,) = [*smoothed(keyframes, Tuning())][5].detections
+    assert np.count_nonzero(steadied.cells) == 100 * 60
+    assert steadied.silhouette.sum() == 40 * 60
+
+
+def test_nobody_turns_over_for_an_instant() -> None:
+    people = [person(group=BODY, size=-60 if index == 5 else 60) for index in range(11)]
+    (steadied,) = [*smoothed(keyframes_of(people), Tuning())][5].detections
+    assert np.allclose(np.array(steadied.keypoints), np.array(people[0].keypoints))

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
-from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of
+from ..scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, SHOULDER, Head, reach_of
 from ..scene.motion import grown
 from ..scene.scene import (
     FRINGE,
@@ -33,6 +33,7 @@ from .tuning import Tuning
 
 _REACH = 2.1  # keyframes before and after, at their usual distance
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
+_SHRUNK = 1.5  # factor by which the area of somebody must be larger before and after, for parts to be missing
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 
@@ -72,7 +73,8 @@ def _lasting(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Ke
     detections = []
     for person in keyframe.detections:
         track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
-        if person.has_joints and not _lasts([(time, each.has_joints) for time, each in track], tuning):
+        joints = [(time, each.has_joints) for time, each in track]
+        if person.has_joints and (not _lasts(joints, tuning) or _is_flipped(person, track, tuning)):
             hands = np.array(person.keypoints)
             hands[BODY] = 0
             person = replace(person, keypoints=hands if hands.any() else None)
@@ -82,6 +84,23 @@ def _lasting(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Ke
             person = replace(person, head=None)
         detections.append(person)
     return replace(keyframe, detections=tuple(detections))
+
+
+def _is_flipped(person: Detection, track: Sequence[tuple[float, Detection]], tuning: Tuning) -> bool:
+    """Whether somebody's trunk points the other way just before and just after. Nobody turns over for an instant."""
+
+    def trunk(each: Detection) -> Float32Array:
+        points = np.array(each.keypoints)[:, :2]
+        return np.asarray(points[HIP : HIP + 2].sum(0) - points[SHOULDER : SHOULDER + 2].sum(0))
+
+    near = _nearest([each for each in track if each[1].has_joints and abs(each[0]) <= _REACH * tuning.keyframe_seconds])
+    return bool(near) and all(trunk(person) @ trunk(each) < 0 for each in near)
+
+
+def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:
+    """The last detection before now and the first after; none unless there are both."""
+    before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
+    return [before[-1], after[0]] if before and after else []
 
 
 def _has_face(person: Detection) -> bool:
@@ -104,7 +123,7 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     is_still = cv2.blur(changed * np.uint8(255), (7, 7)) < 64 * all(each.flows is not None for each in near[1:] or near)
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
-        person = _with_steady_shape(person, track, is_still)
+        person = _with_whole_cover(_with_steady_shape(person, track, is_still), track)
         if (head := _steady_head(track)) is not None:
             is_borne_out = person.has_joints and person.is_recognised
             is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
@@ -130,6 +149,14 @@ def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection
     person = reduce(united, filter(None, [cropped(cells[0] * (is_theirs.all(0) & is_still), box, 0)]), person)
     tight = cropped(person.cells, person.box, 0) or person
     return replace(person, left=tight.left, top=tight.top, cells=tight.cells)
+
+
+def _with_whole_cover(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
+    """Nobody shrinks for a moment. If much more of somebody is found before and after, that stays covered."""
+    least = _SHRUNK * np.count_nonzero(person.cells)
+    larger = [(time, each) for time, each in track if not each.is_assumed and np.count_nonzero(each.cells) > least]
+    more = (replace(each.as_fringe(), score=0) for each in _nearest(larger) if not person.is_assumed)
+    return reduce(united, more, person)
 
 
 def _is_at(head: Float32Array, other: Float32Array) -> bool:
