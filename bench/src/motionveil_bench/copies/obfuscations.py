@@ -259,7 +259,6 @@ OBFUSCATIONS: dict[str, Obfuscation] = {
     # The presets (`secure` as it was with noise), and Fig. 8: the same with i.i.d. noise.
     "secure": Obfuscation(_SECURE.with_filler("motion_noise"), _PERSON),
     STAND_IN: Obfuscation(_SECURE, _PERSON),
-    "stand_in_wide": Obfuscation(replace(_SECURE, name="secure, wide", coverage=_WIDE), _PERSON),  # as PERSON_REMOVED
     "skeleton": Obfuscation(_secure("skeleton"), _PERSON),
     "figure_ground": Obfuscation(PRESETS["figure_ground"], _PERSON),
     "secure_iid": Obfuscation(_secure("iid_noise", statistics="wide"), _PERSON),
