@@ -130,6 +130,8 @@ def _open_path(text: str, options: ReadOptions) -> Source:
         if images := images_matching(text):
             return ImageSource(text, images, options, is_sequence=True)
         raise InputError(f"no image matches {text}: check the folder and the pattern")
+    if path.is_char_device():  # FFmpeg can take endless random bytes for a video, and never return
+        raise InputError(f"{path} is a device, not a video: give a file, a pipe, or a camera such as camera:0")
     if is_pipe(path):
         return StreamSource(pipe_location(path), options)
     if path.is_file() and path.stat().st_size == 0:
