@@ -14,6 +14,7 @@ from motionveil._core.types import BODY_PARTS, UInt8Array, VideoInfo
 from motionveil.analysis.analyser import Analyser, refine
 from motionveil.analysis.tuning import Tuning
 from motionveil.pipeline.networks import Networks
+from motionveil.pipeline.stretches import record
 from motionveil.rendering.selection import Selection, Where
 from motionveil.scene.scene import PERSON, Detection, cropped
 from motionveil.scene.storage import Description, Scene
@@ -97,7 +98,7 @@ def analyser_of(finder: Any = None, **options: Any) -> Analyser:
 def scene_of(frames: UInt8Array, finder: ColourFinder | None = None, *, wraps: bool = False, **tuning: Any) -> Scene:
     analyser = analyser_of(finder, tuning=Tuning(**tuning), wraps=wraps)
     scene = Scene.begin(Description(None, frames.shape[2], frames.shape[1], {PERSON: ""}))
-    for _ in analyser.record(clips_of(frames), scene):
+    for _ in record(analyser, clips_of(frames), scene):
         pass
     refine(scene, analyser.tuning)
     return scene

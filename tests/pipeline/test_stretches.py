@@ -14,12 +14,17 @@ import pytest
 
 from motionveil import Scene, Workers, analyse
 from motionveil._core.worker_process import WorkerDiedError
+from motionveil.scene.storage import encoded
 
 from ..analysis.world import BLUE, RED, ColourNetworks, covered, film, pixels_of, written
 from .test_cluster import needs_ray
 
 
-def test_numbers_carry_on_although_workers_die(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def _contents(scene: Scene) -> list[tuple[int, bytes]]:
+    return [(each.index, encoded(each)) for each in scene.keyframes()]
+
+
+def test_the_scene_is_the_same_although_workers_die(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     calls = list[object]()
 
     class Flaky:
@@ -36,8 +41,11 @@ def test_numbers_carry_on_although_workers_die(tmp_path: Path, monkeypatch: pyte
 
     monkeypatch.setattr("motionveil._core.workers.WorkerProcess", Flaky)
     monkeypatch.setattr("motionveil.pipeline.stretches.Networks", ColourNetworks)
+    monkeypatch.setattr("motionveil.pipeline.stretches._SECONDS", 2.0)
     frames = film(130, (RED, lambda t: 20 + t), (BLUE, lambda t: 200))
-    with analyse(written(tmp_path / "film.mkv", frames), workers=Workers(2)) as scene:
+    source = written(tmp_path / "film.mkv", frames)
+    with analyse(source, workers=Workers(2)) as scene, analyse(source, networks=ColourNetworks()) as alone:
+        assert _contents(scene) == _contents(alone)
         assert [each.spans for each in scene.tracks.values()] == [((0, 5.16),)] * 2
         assert covered(frames, scene)[pixels_of(frames, RED) | pixels_of(frames, BLUE)].all()
     assert len(calls) == 6

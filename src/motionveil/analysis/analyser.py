@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cache
-from itertools import chain, dropwhile
 from typing import Any
 
 import numpy as np
@@ -77,23 +76,9 @@ class Analyser:
     every: int = 1_000
     wraps: bool = False
 
-    def record(self, clips: Iterable[Clip], scene: Scene) -> Iterator[int]:
-        """Analyse a video into a scene, after the keyframes that it has. Then call `refine`.
-
-        Yields the number of frames that are done.
-        """
-        tracker, done = Tracker(self.tuning), -1
-        for keyframe in scene.keyframes():
-            done = tracker(keyframe).index
-        remaining = dropwhile(lambda clip: clip.start + len(clip) <= done, clips)
-        frames = dropwhile(lambda frame: frame.index < done, frames_of(remaining, self.tuning))
-        for keyframes in self._tracked(frames, tracker, done):
-            scene.add(keyframes)
-            yield keyframes[-1].index + 1
-
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
-        return chain.from_iterable(self._tracked(frames_of(clips, self.tuning), Tracker(self.tuning)))
+        return self._tracked(frames_of(clips, self.tuning), Tracker(self.tuning))
 
     def live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         """Yield the refined keyframes of a video that can be read only once, about a second late.
@@ -119,21 +104,17 @@ class Analyser:
             tracks.update(tracks_of(summaries, tuning))
             yield numbered(keyframe, summaries, tuning)
 
-    def _tracked(self, frames: Iterable[Frame], tracker: Tracker, done: int = -1) -> Iterator[list[Keyframe]]:
-        """Yield the keyframes of each stretch of frames. done: the index of a first frame that is recorded already."""
+    def _tracked(self, frames: Iterable[Frame], tracker: Tracker) -> Iterator[Keyframe]:
         last: _Look | None = None
-        starts = (replace(frame, flow=None) if frame.index == done else frame for frame in frames)
-        for stretch in stretches_of(starts, self.tuning):
+        for stretch in stretches_of(frames, self.tuning):
             if last is None or stretch[0].flow is None:
                 last = self._look(stretch[0])
                 reference = last.frame.grey
-                if last.frame.index > done:
-                    unchanged = np.zeros(reference.shape, bool)
-                    yield [tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))]
+                unchanged = np.zeros(reference.shape, bool)
+                yield tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))
                 continue
             onwards = displacements(_flows(stretch))[1][0]
             end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, reference.shape))
-            keyframes = []
             for found in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= found.frame.index]
                 look = self._followed(found, last, steps)
@@ -142,9 +123,8 @@ class Analyser:
                 backwards = displacements(flows)[0][-1]
                 changed, reference = changes(look.frame.grey, reference, backwards, people, self.tuning)
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
-                keyframes.append(tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading)))
+                yield tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading))
                 last = look
-            yield keyframes
 
     def _followed(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:
         """Add the bodies and hands that were there a moment ago. steps: the frames since the keyframe before."""

@@ -25,7 +25,7 @@ from .manifest import file_digest, plain
 from .methods import Wanted, where_in
 from .networks import Networks
 from .runner import OnProgress, Run, Window
-from .stretches import Workers, record_stretches
+from .stretches import Workers, record, record_side_by_side
 
 UNFINISHED = ".unfinished"  # appended to the name of a scene until it is complete
 
@@ -148,9 +148,11 @@ class Analysis:
             scene = on_error.enter_context(Scene.begin(description, path))
             with run.stages:
                 if workers is not None and self.tracks is None and info.duration is not None and not info.is_image:
-                    steps = record_stretches(self.source, self.wanted, self.settings, self.window, info, scene, workers)
+                    steps = record_side_by_side(
+                        self.source, self.wanted, self.settings, self.window, info, scene, workers
+                    )
                 else:
-                    steps = replace(analyser, wraps=info.is_spherical).record(run.stages(run.reader), scene)
+                    steps = record(replace(analyser, wraps=info.is_spherical), run.stages(run.reader), scene)
                 for done in steps:
                     run.advance(done - run.done)
             refine(scene, analyser.tuning)

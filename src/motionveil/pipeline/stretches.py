@@ -1,14 +1,17 @@
-"""Analyses stretches of one video side by side, into one scene. Tracking runs over all of them, so numbers carry on."""
+"""Analyses a video in stretches, in turn or side by side. Tracking runs over all of them, so numbers carry on.
+
+Each stretch is analysed on its own, and they end at fixed times. So the scene is the same for any number of workers.
+"""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import count, islice, takewhile
-from math import inf
+from itertools import chain, count, islice, pairwise, takewhile
+from math import floor, inf
 from pathlib import Path
 
 from .._core.errors import InputError, NoFramesError
@@ -25,8 +28,10 @@ from .methods import Wanted
 from .networks import Networks
 from .runner import Run, Window
 
-__all__ = ["Workers", "record_stretches"]
-_SECONDS = (2.0, 20.0)  # the shortest and the longest stretch
+__all__ = ["Workers", "record", "record_side_by_side"]
+_SECONDS = 20.0  # of a stretch
+_EARLY = 1.234e-4  # seconds by which it ends early, so that rounding cannot put a frame on either side
+_BATCH = 4  # keyframes that are written at once
 _ATTEMPTS = 4  # for a stretch whose worker dies
 
 
@@ -43,25 +48,27 @@ class _Stretches:
     def _analyser(self) -> Analyser:
         return Networks().analyser(self.wanted.labels, self.wanted.things, self.settings)
 
-    def __call__(self, span: tuple[float, float], on_progress: object) -> list[bytes]:
-        """The keyframes from the first frame at or after one time to the first at or after another."""
+    def __call__(self, span: tuple[float, float], on_progress: object) -> list[list[bytes]]:
+        """The keyframes of the stretches that begin between two times."""
         try:
             with Run(self.source, replace(self.window, start=span[0] or None), planar=True) as run:
                 analyser = replace(self._analyser, wraps=run.info.is_spherical)
-                return [encoded(each) for each in analyser.keyframes(_until(iter(run.reader), span[1]))]
+                return [[*map(encoded, analyser.keyframes(each))] for each in _divided(run.reader, span[1])]
         except NoFramesError:
             return []
 
 
-def _until(clips: Iterator[Clip], time: float) -> Iterator[Clip]:
-    for clip in clips:
-        before = sum(float(each) < time for each in clip.pts)
-        yield Clip(clip.frames[: before + 1], clip.start, clip.pts[: before + 1])
-        if before < len(clip):
-            return
+def record(analyser: Analyser, clips: Iterable[Clip], scene: Scene) -> Iterator[int]:
+    """Analyse a video into a scene, after the keyframes that it has. Then call `refine`.
+
+    Yields the number of frames that are done.
+    """
+    done = next((each.index for each in scene.keyframes(backwards=True)), 0)
+    remaining = (_part(clip, max(0, done - clip.start)) for clip in clips if clip.start + len(clip) > done)
+    return _joined((map(encoded, analyser.keyframes(each)) for each in _divided(remaining)), scene, analyser.tuning)
 
 
-def record_stretches(
+def record_side_by_side(
     source: str | Path | int,
     wanted: Wanted,
     settings: Settings,
@@ -70,32 +77,67 @@ def record_stretches(
     scene: Scene,
     workers: Workers,
 ) -> Iterator[int]:
-    """Like `Analyser.record`, for a source whose duration is known."""
-    tracker, last = Tracker(Tuning(hold=settings.hold)), None
-    for keyframe in scene.keyframes():
-        last = tracker(keyframe)
+    """Like `record`, for a source whose duration is known."""
+    start = next((each.time - 1e-4 for each in scene.keyframes(backwards=True)), window.start or 0.0)
+    ends = (_end_of_stretch(start) + index * _SECONDS for index in count())
+    spans = pairwise(chain([start], takewhile(lambda time: time < float(info.duration or 0), ends), [inf]))
     with closing(Pool(_Stretches(source, wanted, settings, window), workers)) as pool:
-        # Times lie between frames, so that rounding cannot put a frame on either side.
-        start, end = (window.start or 0.0) if last is None else last.time - 1e-4, float(info.duration or 0)
-        length = min(max((end - start) / (4 * pool.count), _SECONDS[0]), _SECONDS[1]) + 1.234e-4
-        starts = takewhile(lambda time: time < end, (start + index * length for index in count()))
-        spans = ((time, time + length if time + length < end else inf) for time in starts)
-        pending = deque((span, pool.submit(span)) for span in islice(spans, 2 * pool.count))
-        while pending:
-            span, future = pending.popleft()
-            for _ in range(_ATTEMPTS - 1):
-                future = pool.submit(span) if isinstance(future.exception(), WorkerDiedError) else future
-            pending += ((span, pool.submit(span)) for span in islice(spans, 1))
-            if keyframes := [*_continued(last, future.result(), tracker)]:
-                scene.add(keyframes)
-                last = keyframes[-1]
-                yield last.index + 1
-    if last is None:
+
+        def stretches() -> Iterator[list[bytes]]:
+            pending = deque((span, pool.submit(span)) for span in islice(spans, 2 * pool.count))
+            while pending:
+                span, future = pending.popleft()
+                for _ in range(_ATTEMPTS - 1):
+                    future = pool.submit(span) if isinstance(future.exception(), WorkerDiedError) else future
+                pending += ((span, pool.submit(span)) for span in islice(spans, 1))
+                yield from future.result()
+
+        yield from _joined(stretches(), scene, Tuning(hold=settings.hold))
+    if next(scene.keyframes(), None) is None:
         raise InputError(f"{source} has no frames in this part; choose an earlier start")
 
 
-def _continued(last: Keyframe | None, stretch: list[bytes], tracker: Tracker) -> Iterator[Keyframe]:
-    """Number and track the keyframes of a stretch, which begins with the last one of the previous stretch."""
+def _end_of_stretch(time: float) -> float:
+    return (floor((time + _EARLY) / _SECONDS) + 1) * _SECONDS - _EARLY
+
+
+def _part(clip: Clip, start: int, stop: int | None = None) -> Clip:
+    return Clip(clip.frames[start:stop], clip.start + start, clip.pts[start:stop])
+
+
+def _divided(clips: Iterable[Clip], until: float = inf) -> Iterator[Iterator[Clip]]:
+    """Yield the stretches that begin before a time. Each begins with the last frame of the one before."""
+    source = iter(clips)
+    waiting = [*islice(source, 1)]
+
+    def stretch(first: Clip) -> Iterator[Clip]:
+        end = _end_of_stretch(float(first.pts[0]))
+        for clip in chain([first], source):
+            last = next((index for index, time in enumerate(clip.pts) if float(time) >= end), len(clip))
+            yield _part(clip, 0, last + 1)
+            if last < len(clip):
+                waiting.append(_part(clip, last))
+                return
+
+    while waiting and float(waiting[0].pts[0]) < until:
+        yield stretch(waiting.pop())
+
+
+def _joined(stretches: Iterable[Iterable[bytes]], scene: Scene, tuning: Tuning) -> Iterator[int]:
+    """Number and track the keyframes of stretches, and add them to a scene. Yields the number of frames in it."""
+    tracker, last = Tracker(tuning), None
+    for keyframe in scene.keyframes():
+        last = tracker(keyframe)
+    for stretch in stretches:
+        keyframes = _continued(last, stretch, tracker)
+        while batch := [*islice(keyframes, _BATCH)]:
+            scene.add(batch)
+            last = batch[-1]
+            yield last.index + 1
+
+
+def _continued(last: Keyframe | None, stretch: Iterable[bytes], tracker: Tracker) -> Iterator[Keyframe]:
+    """The keyframes of a stretch after its first, which is the last one of the previous stretch, if there is one."""
     keyframes, index = (decoded(0, data) for data in stretch), -1 if last is None else last.index
     if last is not None and abs(next(keyframes, last).time - last.time) > 1e-4:
         raise InputError("the times of this video do not allow to divide it; omit `jobs` and `cluster`")

@@ -5,6 +5,7 @@ Rows hold JSON and arrays in the format safetensors, so that nothing in a file i
 
 from __future__ import annotations
 
+import bz2
 import hashlib
 import json
 import os
@@ -43,6 +44,7 @@ _MAX_ROW = 200_000_000  # bytes of a keyframe after decompression
 _DAMAGE = (
     sqlite3.Error,
     zlib.error,
+    OSError,  # from bzip2
     cv2.error,
     SafetensorError,
     ValueError,
@@ -134,6 +136,7 @@ class Scene:
             scene = cls(sqlite3.connect(path or "", check_same_thread=False), name, description)
             marks = (
                 "PRAGMA page_size = 1024",
+                "PRAGMA auto_vacuum = FULL",
                 f"PRAGMA application_id = {_APPLICATION}",
                 f"PRAGMA user_version = {VERSION}",
             )
@@ -212,14 +215,14 @@ class Scene:
         with _writing(self.name), self._database:
             self._write(keyframes)
 
-    def finish(self, sweeps: Iterable[Iterable[Keyframe]], results: Mapping[str, Sequence[Any]]) -> None:
+    def finish(self, sweeps: Sequence[Iterable[Keyframe]], results: Mapping[str, Sequence[Any]]) -> None:
         """Replace keyframes by those of each sweep in turn, and complete the scene; all or nothing.
 
         results: `tracks`, `doubts` and `shots`, as lists. They are read after the sweeps.
         """
         with _writing(self.name), self._database:
             for keyframes in sweeps:
-                self._write(keyframes)
+                self._write(keyframes, is_final=keyframes is sweeps[-1])
             lists = {name: [asdict(each) for each in results[name]] for name in ("tracks", "doubts")}
             self._write_record("results", {**lists, "shots": results["shots"]})
             self._write_record("sha256", self._digest())
@@ -240,9 +243,9 @@ class Scene:
         with self._lock:
             return self._database.execute(query, values).fetchone()
 
-    def _write(self, keyframes: Iterable[Keyframe]) -> None:
-        for keyframe in keyframes:
-            self._row("REPLACE INTO keyframes VALUES (?, ?, ?)", keyframe.index, keyframe.time, encoded(keyframe))
+    def _write(self, keyframes: Iterable[Keyframe], *, is_final: bool = False) -> None:
+        for each in keyframes:
+            self._row("REPLACE INTO keyframes VALUES (?, ?, ?)", each.index, each.time, encoded(each, small=is_final))
 
     def _record(self, name: str) -> Any:
         row = self._row("SELECT value FROM records WHERE name = ?", name)
@@ -296,8 +299,11 @@ def _writing(name: str) -> Iterator[None]:
         raise OutputError(f"{name} cannot be written ({reason}); free some space, or choose another folder") from error
 
 
-def encoded(keyframe: Keyframe) -> bytes:
-    """A keyframe as a row of a scene, without its index. Of `changed`, one cell in four is kept."""
+def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
+    """A keyframe as a row of a scene, without its index. Of `changed`, one cell in four is kept.
+
+    small: compress it with bzip2, which saves a fifth of the space, and takes several times as long as zlib.
+    """
     arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed[::2, ::2])}
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
@@ -315,12 +321,13 @@ def encoded(keyframe: Keyframe) -> bytes:
     record = json.dumps([keyframe.times, keyframe.grid, keyframe.is_fading, detections])
     compressor = zlib.compressobj(strategy=zlib.Z_RLE)
     data = save({**arrays, "record": np.frombuffer(record.encode(), np.uint8)})
-    return compressor.compress(data) + compressor.flush()
+    return bz2.compress(data) if small else compressor.compress(data) + compressor.flush()
 
 
 def decoded(index: int, data: bytes) -> Keyframe:
     """The inverse of `encoded`. Raises one of `_DAMAGE` for anything else."""
-    arrays = load(zlib.decompressobj().decompress(data, _MAX_ROW))
+    decompressor = bz2.BZ2Decompressor() if data[:3] == b"BZh" else zlib.decompressobj()
+    arrays = load(decompressor.decompress(data, _MAX_ROW))
     times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
     half = -(-rows // 2), -(-columns // 2)
     changed = np.unpackbits(arrays["changed"])[: half[0] * half[1]].reshape(half)
