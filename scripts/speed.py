@@ -3,11 +3,12 @@
 Each clip is analysed, rendered from its scene, and transcoded by FFmpeg, in turns; the medians are summed over all
 clips. --other adds a command, such as ``"deface {clip} -o {output}"``.
 
-With --jobs, clips are only analysed: by one worker, and by so many, as processes and on Ray. Each worker has one
-thread. The wall time is what counts, as the processor time of workers is not always included.
+With --jobs, clips are analysed by one worker, and by so many, as processes and on Ray, and are then rendered. Each
+worker has one thread. The wall time is what counts, as the processor time of workers is not always included.
 """
 
 import argparse
+import hashlib
 import os
 import shlex
 import subprocess
@@ -19,6 +20,7 @@ from pathlib import Path
 import numpy as np
 
 from motionveil import Scene
+from motionveil.scene.storage import encoded
 
 ANALYSE = "{python} -m motionveil analyse {clip} -o {scene} --overwrite"
 COMMANDS = {
@@ -54,14 +56,19 @@ def compare_commands(options: argparse.Namespace, folder: Path) -> None:
 
 
 def compare_workers(options: argparse.Namespace, folder: Path) -> None:
-    print("| | wall seconds | peak MB of a process | people | MB of the scene |\n|---|--:|--:|--:|--:|")
+    print(
+        "| | wall seconds | peak MB of a process | people | MB of the scene | its digest |\n|---|--:|--:|--:|--:|---|"
+    )
     for clip in options.clips:
         for jobs in ("--jobs 1", f"--jobs {options.jobs}", f"--jobs {options.jobs} --cluster local"):
             command = f"env MOTIONVEIL_THREADS=1 {ANALYSE} {jobs}"
             _, wall, peak = np.median([measured(command, clip, folder) for _ in range(options.repeats)], 0)
             with Scene.open(file := folder / "a.scene") as scene:
                 size = file.stat().st_size / 1e6
-                print(f"| {jobs} | {wall:.0f} | {peak:.0f} | {len(scene.tracks)} | {size:.1f} |", flush=True)
+                digest = hashlib.sha256(b"".join(map(encoded, scene.keyframes()))).hexdigest()[:8]
+                print(f"| {jobs} | {wall:.0f} | {peak:.0f} | {len(scene.tracks)} | {size:.1f} | {digest} |", flush=True)
+        _, wall, peak = measured(COMMANDS["render"], clip, folder)
+        print(f"| rendering | {wall:.0f} | {peak:.0f} | | | |")
 
 
 def main() -> None:

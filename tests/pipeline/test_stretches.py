@@ -1,4 +1,4 @@
-"""Stretches of one video, analysed side by side, give the same people."""
+"""Stretches of one video, analysed side by side, give the same scene."""
 
 import os
 import random
@@ -7,14 +7,18 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from dataclasses import replace
+from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from motionveil import Scene, Workers, analyse
+from motionveil import Scene, Window, Workers, analyse
+from motionveil._core.types import Clip
 from motionveil._core.worker_process import WorkerDiedError
 from motionveil.scene.storage import encoded
+from motionveil.video import VideoWriter, open_source
 
 from ..analysis.world import BLUE, RED, ColourNetworks, covered, film, pixels_of, written
 from .test_cluster import needs_ray
@@ -24,40 +28,74 @@ def _contents(scene: Scene) -> list[tuple[int, bytes]]:
     return [(each.index, encoded(each)) for each in scene.keyframes()]
 
 
-def test_the_scene_is_the_same_although_workers_die(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    calls = list[object]()
+@pytest.fixture
+def calls(monkeypatch: pytest.MonkeyPatch) -> list[object]:
+    """The spans that workers were asked for. They run in this process, and die at the first attempt of each."""
+    spans = list[object]()
 
     class Flaky:
-        """A worker in this process, which dies at the first attempt of each stretch."""
-
         def __init__(self, function: Callable[..., Any], threads: int) -> None:
             self.function, self.interrupt, self.close = function, lambda: None, lambda: None
 
         def call(self, span: object, on_progress: object) -> Any:
-            calls.append(span)
-            if calls.count(span) == 1:
+            spans.append(span)
+            if spans.count(span) == 1:
                 raise WorkerDiedError
             return self.function(span, on_progress)
 
     monkeypatch.setattr("motionveil._core.workers.WorkerProcess", Flaky)
     monkeypatch.setattr("motionveil.pipeline.stretches.Networks", ColourNetworks)
+    return spans
+
+
+def test_numbers_carry_on_although_workers_die(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, calls: list[object]
+) -> None:
     monkeypatch.setattr("motionveil.pipeline.stretches._SECONDS", 2.0)
     frames = film(130, (RED, lambda t: 20 + t), (BLUE, lambda t: 200))
-    source = written(tmp_path / "film.mkv", frames)
-    with analyse(source, workers=Workers(2)) as scene, analyse(source, networks=ColourNetworks()) as alone:
-        assert _contents(scene) == _contents(alone)
+    with analyse(written(tmp_path / "film.mkv", frames), workers=Workers(2)) as scene:
         assert [each.spans for each in scene.tracks.values()] == [((0, 5.16),)] * 2
         assert covered(frames, scene)[pixels_of(frames, RED) | pixels_of(frames, BLUE)].all()
     assert len(calls) == 6
 
 
+@pytest.mark.usefixtures("calls")
+@pytest.mark.parametrize(
+    ("seconds", "window"),
+    [(0.5, Window()), (0.52, Window()), (0.5, Window(start=0.3, end=1.03)), (0.015, Window(end=0.3))],
+    ids=["between frames", "at the last frame", "in a window", "shorter than a frame"],
+)
+def test_the_scene_is_the_same_wherever_stretches_end(
+    seconds: float, window: Window, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("motionveil.pipeline.stretches._SECONDS", seconds)
+    source = written(tmp_path / "film.mkv", film(40, (RED, lambda t: 20 + 3 * t), (BLUE, lambda t: 200 - 3 * t)))
+    with (
+        analyse(source, window=window, networks=ColourNetworks()) as alone,
+        analyse(source, window=window, workers=Workers(2)) as shared,
+    ):
+        assert _contents(shared) == _contents(alone)
+
+
+def _slowed(source: Path, target: Path, factor: int, count: int) -> Path:
+    """The first frames of a video, played so slowly that they make many stretches."""
+    with open_source(source) as reader:
+        info = replace(reader.info, frame_rate=reader.info.frame_rate / factor)
+        with VideoWriter(target, info) as writer:
+            for clip in takewhile(lambda clip: clip.start < count, reader):
+                frames = clip.frames[: count - clip.start]
+                writer.write(Clip(frames, clip.start, tuple(factor * each for each in clip.pts[: len(frames)])))
+    return target
+
+
 @pytest.mark.data
 @pytest.mark.slow
 @pytest.mark.parametrize("cluster", [None, pytest.param("local", marks=needs_ray)])
-def test_real_workers_find_the_signer(cluster: str | None, data_dir: Path) -> None:
-    with analyse(data_dir / "clips" / "asl" / "again.mkv", workers=Workers(2, cluster)) as scene:
-        (track,) = scene.tracks.values()
-        assert track.spans == ((track.start, next(scene.keyframes(backwards=True)).time),)
+def test_real_workers_make_the_same_scene(cluster: str | None, data_dir: Path, tmp_path: Path) -> None:
+    source = _slowed(data_dir / "clips" / "asl" / "again.mkv", tmp_path / "film.mp4", 150, 10)
+    with analyse(source, workers=Workers(2, cluster)) as shared, analyse(source) as alone:
+        assert len(shared.tracks) == 1
+        assert _contents(shared) == _contents(alone)
 
 
 def _workers_of(driver: int) -> list[int]:
@@ -70,13 +108,15 @@ def _workers_of(driver: int) -> list[int]:
 @pytest.mark.data
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="workers are found in /proc")
-def test_twenty_kills_of_workers_and_drivers_lose_nothing(data_dir: Path, tmp_path: Path) -> None:
-    source, scene, chance = data_dir / "clips" / "people_entering_768x432.mp4", tmp_path / "a.scene", random.Random(1)
+def test_twenty_kills_of_workers_and_drivers_lose_nothing(
+    data_dir: Path, tmp_path: Path, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    slow = tmp_path_factory.mktemp("input") / "film.mp4"
+    source = _slowed(data_dir / "clips" / "people_entering_768x432.mp4", slow, 50, 160)
+    scene, chance = tmp_path / "a.scene", random.Random(1)
 
     def start(*arguments: object) -> subprocess.Popen[bytes]:
-        return subprocess.Popen(
-            [sys.executable, "-m", "motionveil", *map(str, arguments), source, "--jobs=2", "--end=24"]
-        )
+        return subprocess.Popen([sys.executable, "-m", "motionveil", *map(str, arguments), source, "--jobs=2"])
 
     for verb, target in [("obfuscate", tmp_path / "a.mp4")] * 3 + [("analyse", scene)] * 7:
         with start(verb, "-o", target) as driver:
@@ -89,5 +129,5 @@ def test_twenty_kills_of_workers_and_drivers_lose_nothing(data_dir: Path, tmp_pa
         assert verb == "analyse" or not any(b"SQLite" in path.read_bytes() for path in tmp_path.iterdir())
     assert start("analyse", "-o", scene).wait() == 0
     with Scene.open(scene) as result:
-        assert [round(10 * time) for each in result.keyframes() for time in each.times] == [*range(240)]
+        assert [round(time / 5) for each in result.keyframes() for time in each.times] == [*range(160)]
         assert result.tracks
