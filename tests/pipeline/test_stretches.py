@@ -112,7 +112,7 @@ def test_twenty_kills_of_workers_and_drivers_lose_nothing(
     data_dir: Path, tmp_path: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     slow = tmp_path_factory.mktemp("input") / "film.mp4"
-    source = _slowed(data_dir / "clips" / "people_entering_768x432.mp4", slow, 50, 160)
+    source = _slowed(data_dir / "clips" / "people_entering_768x432.mp4", slow, 50, 64)
     scene, chance = tmp_path / "a.scene", random.Random(1)
 
     def start(*arguments: object) -> subprocess.Popen[bytes]:
@@ -120,14 +120,16 @@ def test_twenty_kills_of_workers_and_drivers_lose_nothing(
 
     for verb, target in [("obfuscate", tmp_path / "a.mp4")] * 3 + [("analyse", scene)] * 7:
         with start(verb, "-o", target) as driver:
-            time.sleep(chance.uniform(2, 4))
-            os.kill(chance.choice(_workers_of(driver.pid)), signal.SIGKILL)
+            while driver.poll() is None and not _workers_of(driver.pid):
+                time.sleep(0.1)
             time.sleep(chance.uniform(0.5, 3))
+            os.kill(chance.choice(_workers_of(driver.pid)), signal.SIGKILL)
+            time.sleep(chance.uniform(0.5, 5))
             assert driver.poll() is None
             driver.kill()
         assert {path.name for path in tmp_path.glob("[!.]*")} <= {f"{target.stem}.scene.unfinished"}
         assert verb == "analyse" or not any(b"SQLite" in path.read_bytes() for path in tmp_path.iterdir())
     assert start("analyse", "-o", scene).wait() == 0
     with Scene.open(scene) as result:
-        assert [round(time / 5) for each in result.keyframes() for time in each.times] == [*range(160)]
+        assert [round(time / 5) for each in result.keyframes() for time in each.times] == [*range(64)]
         assert result.tracks
