@@ -75,6 +75,7 @@ class Silhouette(NamedTuple):
         parts: (h, w) uint8: from 1, the index of one of `BODY_PARTS`; 0 outside.
         keypoints: See `Detection`.
         head: See `Detection`.
+        vagueness: See `Detection`.
     """
 
     number: int
@@ -84,6 +85,7 @@ class Silhouette(NamedTuple):
     parts: UInt8Array
     keypoints: Float32Array | None = None
     head: Float32Array | None = None
+    vagueness: float = 0.0
 
 
 @dataclass(frozen=True, eq=False, repr=False)

@@ -6,14 +6,14 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
-from itertools import compress
+from itertools import compress, starmap
 
 import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
-from ..scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, SHOULDER, Head, reach_of
-from ..scene.motion import grown
+from ..scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, SHOULDER, Head, reach_of, size_of_hand
+from ..scene.motion import displacements, grown, moved
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -23,27 +23,33 @@ from ..scene.scene import (
     cropped,
     has_values,
     joined_spans,
+    shared_cells,
     slices,
     united,
     whole,
 )
 from .bodies import GROWTH
-from .landmarks import with_head
+from .plausibility import has_face, plausible, with_outstanding_head, without_joints
 from .tuning import Tuning
 
+_HAND_AREA = 4.0  # of a hand with its forearm, at most, in squares of the length of its palm
 _REACH = 2.1  # keyframes before and after, at their usual distance
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
 _SHRUNK = 1.5  # factor by which the area of somebody must be larger before and after, for parts to be missing
+_JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, from which it is vague, and wholly so
+_SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 
 def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
     seconds = _REACH * tuning.keyframe_seconds
-    keyframes = (replace(each, detections=tuple(map(with_head, each.detections))) for each in keyframes)
-    if not is_live:  # it would take another second
-        keyframes = (_lasting(*each, tuning) for each in _with_context(keyframes, 1.5 * tuning.lasting_seconds))
-    return (_smoothed(*each) for each in _with_context(keyframes, seconds))
+    keyframes = plausible(keyframes)
+    if is_live:  # the other steps would take two more seconds
+        return starmap(_smoothed, _with_context(keyframes, seconds))
+    keyframes = (_lasting(*each, tuning) for each in _with_context(keyframes, 1.5 * tuning.lasting_seconds))
+    keyframes = _with_jumps(starmap(_smoothed, _with_context(keyframes, seconds)))
+    return starmap(_with_vagueness, _with_context(keyframes, 1.5 * tuning.lasting_seconds))
 
 
 def _with_context(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[tuple[Keyframe, list[Keyframe]]]:
@@ -68,6 +74,41 @@ def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> l
     return [(each.time - now, other) for each in keyframes for other in each.detections if other.track == person.track]
 
 
+def _with_jumps(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Set the vagueness of people to `_jump`, which `_with_vagueness` then averages."""
+    before: dict[int, Detection] = {}
+    for keyframe in keyframes:
+        flow = None if keyframe.flows is None else displacements(keyframe.flows)[0][-1]
+        jumps = (
+            replace(each, vagueness=_jump(each, before.get(each.track), flow, keyframe.grid))
+            for each in keyframe.detections
+        )
+        yield replace(keyframe, detections=tuple(jumps))
+        before = {each.track: each for each in keyframe.detections}
+
+
+def _jump(person: Detection, last: Detection | None, flow: Float32Array | None, grid: tuple[int, int]) -> float:
+    """1 minus the IoU of a silhouette with the last one, in its place or moved by flow; 0 if landmarks bear it out."""
+    of_hands = _HAND_AREA * sum(size_of_hand(hand) ** 2 for hand in person.hands)
+    if not person.number or person.has_joints or has_face(person) or of_hands > person.silhouette.sum():
+        return 0.0
+    if last is None or flow is None or not last.silhouette.any():
+        return _JUMPS[1]
+    now, last = (replace(each, cells=each.silhouette.view(np.uint8)) for each in (person, last))
+    pairs = ((shared_cells(now, each), now.cells.sum() + each.cells.sum()) for each in (last, moved(last, flow, grid)))
+    return 1 - max(shared / max(1, int(both) - shared) for shared, both in pairs)
+
+
+def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    detections = []
+    for person in keyframe.detections:
+        track = [each for _, each in _track_of(person, keyframe.time, near) if each.silhouette.any()]
+        jump, score = np.mean([(each.vagueness, each.score) for each in track] or [(0, 0)], 0)
+        vagueness = np.interp(jump, _JUMPS, (0, 1)) * np.interp(score, _SURE, (1, 0.45))
+        detections.append(replace(person, vagueness=round(float(vagueness), 2)))
+    return replace(keyframe, detections=tuple(detections))
+
+
 def _lasting(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Keyframe:
     """Drop joints and heads that are found only now and then: where networks are unsure, they make them up."""
     detections = []
@@ -75,15 +116,21 @@ def _lasting(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Ke
         track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
         joints = [(time, each.has_joints) for time, each in track]
         if person.has_joints and (not _lasts(joints, tuning) or _is_flipped(person, track, tuning)):
-            hands = np.array(person.keypoints)
-            hands[BODY] = 0
-            person = replace(person, keypoints=hands if hands.any() else None)
-            person = person if _has_face(person) else with_head(replace(person, head=None))
+            person = without_joints(person)
         heads = [(time, each.head is not None) for time, each in track]
-        if person.head is not None and not _has_face(person) and not _lasts(heads, tuning):
+        if person.head is not None and not has_face(person) and not _lasts(heads, tuning):
             person = replace(person, head=None)
-        detections.append(person)
+        detections.append(_with_lasting_face(person, track))
     return replace(keyframe, detections=tuple(detections))
+
+
+def _with_lasting_face(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
+    """A head keeps its face while it stays where it has one before and after."""
+    if person.head is None or Head(*person.head).eyes >= 0:
+        return person
+    faces = [(time, each.head) for time, each in track if each.head is not None and Head(*each.head).eyes >= 0]
+    head = _at_present(faces, 0)
+    return replace(person, head=head) if head is not None and _is_at(person.head, head) else person
 
 
 def _is_flipped(person: Detection, track: Sequence[tuple[float, Detection]], tuning: Tuning) -> bool:
@@ -101,10 +148,6 @@ def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:
     """The last detection before now and the first after; none unless there are both."""
     before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
     return [before[-1], after[0]] if before and after else []
-
-
-def _has_face(person: Detection) -> bool:
-    return person.head is not None and 0 <= Head(*person.head).eyes < 1
 
 
 def _lasts(track: Sequence[tuple[float, bool]], tuning: Tuning) -> bool:
@@ -209,7 +252,7 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         head = _steadied(head, samples, 0.25 * float(head[0, 2]))[0]
         head[2], head[-2:] = np.median([values[0, 2] for _, values in samples]), expression
         head = head if _is_attached(Head(*head.tolist()), person) else None
-    return replace(person, keypoints=keypoints if keypoints.any() else None, head=head)
+    return with_outstanding_head(replace(person, keypoints=keypoints if keypoints.any() else None, head=head))
 
 
 def _is_attached(head: Head, person: Detection) -> bool:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import product
 
 import cv2
 import numpy as np
@@ -13,15 +12,18 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
-from ..rendering.figures import TOPS, TROUSERS, Outfit, layers_of
+from ..rendering.figures import layers_of
+from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
-from ..rendering.layers import lay
+from ..rendering.outfits import Outfit, Wardrobe
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import Head
 from ..scene.scene import grid_of
 
 _THING = (112, 116, 122)  # the colour of hidden objects and areas
 _RIM = 2  # cells around the cover that resampling mixes with hidden pixels
+_Dressed = Sequence[tuple[Silhouette, Outfit]]
+_Painter = Callable[[UInt8Array, _Dressed, Mask, Float32Array | None, float], None]  # see `Focus` for the arguments
 
 
 @dataclass(kw_only=True, eq=False)
@@ -46,8 +48,8 @@ class StandIn:
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
         """The background with figures in the hidden regions of each clip."""
-        plate, outfits, clothes = CleanPlate(), self._outfits(), dict[int, Cloth]()
-        texture, heads = draw_texture(np.random.default_rng(self.seed)), Heads()
+        plate, generator = CleanPlate(), np.random.default_rng(self.seed)
+        wardrobe, draw = Wardrobe(generator, is_uniform=self.same_colours), self._painter(generator)
         for clip in clips:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
@@ -60,37 +62,45 @@ class StandIn:
                 )
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
-                clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each in people}
-                for person in people:
-                    clothes[person.number].advance(person, flow)
-                    self._draw(
-                        picture, person, outfits[(person.number - 1) % len(outfits)], clothes[person.number], heads
-                    )
+                dressed = [(each, wardrobe(each, picture)) for each in people]
+                draw(picture, dressed, hidden, flow, float(clip.pts[index]))
                 pictures.append(imaging.resize_image(picture, frame.shape))
             yield imaging.stack(pictures)
 
-    def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads) -> None:
-        if person.head is not None and not self.expressions:
-            head = Head(*person.head.tolist())
-            person = person._replace(
-                head=np.array(head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0), np.float32)
-            )
-        scale = len(picture) / person.grid[0]
-        for layer in layers_of(person, outfit, cloth, heads, scale):
-            lay(picture, scale, layer)
+    def _painter(self, generator: np.random.Generator) -> _Painter:
+        texture, heads, clothes, focus = draw_texture(generator), Heads(), dict[int, Cloth](), Focus()
 
-    def _outfits(self) -> list[Outfit]:
-        generator = np.random.default_rng(self.seed)
-        tops, trousers = (generator.permutation(np.array(each)).tolist() for each in (TOPS, TROUSERS))
-        outfits = [Outfit(top, lower) for lower, top in product(trousers, tops)]
-        return outfits[:1] if self.same_colours else outfits
+        def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
+            nonlocal clothes
+            clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
+            figures, scale = list[Figure](), len(picture) / len(hidden)
+            for person, outfit in people:
+                (cloth := clothes[person.number]).advance(person, flow)
+                behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
+                layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
+                figures.append(Figure(person, [*layers]))
+            focus(picture, figures, hidden, flow, time)
+
+        return draw
 
 
 class Skeleton(StandIn):
     """Thin lines through joints and fingers in place of figures. They hide build as well."""
 
-    def _draw(self, picture: UInt8Array, person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads) -> None:
-        draw_skeleton(picture, len(picture) / person.grid[0], person, outfit.top)
+    def _painter(self, generator: np.random.Generator) -> _Painter:
+        def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
+            for person, outfit in people:
+                draw_skeleton(picture, len(picture) / len(hidden), person, outfit.top)
+
+        return draw
+
+
+def _still(person: Silhouette) -> Silhouette:
+    """Somebody with open eyes and a closed mouth."""
+    if person.head is None:
+        return person
+    head = Head(*person.head.tolist())
+    return person._replace(head=np.array(head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0), np.float32))
 
 
 def _on_grid(opacity: Float32Array, grid: tuple[int, ...]) -> Mask:

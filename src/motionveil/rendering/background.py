@@ -17,6 +17,7 @@ from .cover import cells_of
 _SIDE = 720  # the largest short side of a plate, in pixels
 _GREY = 115.0  # of frames that are covered completely
 _SAME, _OTHER = 8.0, 20.0  # differences around the cover up to which a plate is trusted, and from which it is not
+_STILL = 0.005  # largest motion of the background per frame, relative to the short side
 _AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
 
 
@@ -26,15 +27,13 @@ def canvas_of(frame: Picture) -> UInt8Array:
     return imaging.resize_image(frame, (round(frame.shape[0] * scale), round(frame.shape[1] * scale)))
 
 
-def camera_matrix(flow: Float32Array | None, hidden: Mask, size: tuple[int, ...]) -> Float32Array | None:
-    """The map (3, 3) from the background of a picture of this size to the previous frame; None if it stands still."""
-    motion = (
-        None
-        if flow is None
-        else camera_motion(flow, imaging.resize_map(hidden.view(np.uint8), flow.shape).astype(np.float32))
-    )
-    if motion is None:
-        return None
+def _camera_flow(flow: Float32Array, hidden: Mask) -> Float32Array | None:
+    """The part of a flow (h, w, 2) that the camera causes; None if it stands still."""
+    return camera_motion(flow, imaging.resize_map(hidden.view(np.uint8), flow.shape).astype(np.float32))
+
+
+def _matrix(motion: Float32Array, size: tuple[int, ...]) -> Float32Array:
+    """The map (3, 3) to the previous frame that `_camera_flow` describes, for a picture of this size."""
     corners = np.array([[0, 0], [motion.shape[1] - 1, 0], [0, motion.shape[0] - 1]])
     scale, moved = np.divide(size[:2], motion.shape[:2])[::-1], corners + motion[corners[:, 1], corners[:, 0]]
     matrix = cv2.getAffineTransform(*(((each + 0.5) * scale - 0.5).astype(np.float32) for each in (corners, moved)))
@@ -71,8 +70,8 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
         if frame is None:
             break
         if plate is not None and keyframe.flows is not None:
-            step = camera_matrix(keyframe.flows.sum(0), union(keyframe.detections, keyframe.grid), plate.shape)
-            matrix = matrix if step is None else matrix @ step
+            motion = _camera_flow(keyframe.flows.sum(0), union(keyframe.detections, keyframe.grid))
+            matrix = matrix if motion is None else matrix @ _matrix(motion, plate.shape)
             if time - last < _STEP:
                 continue
         room = 2.5 * margin * min(keyframe.grid) + 3
@@ -111,16 +110,24 @@ class CleanPlate:
         flow: to the previous frame; None if a shot begins. future: see `future_plates`. forget: hidden cells that are
         filled from their surroundings, whatever was seen there.
         """
-        plate, size = self._plate, (image.shape[0], image.shape[1])
+        plate, size, unseen = self._plate, (image.shape[0], image.shape[1]), hidden
         if plate is None or flow is None:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
-        elif (matrix := camera_matrix(flow, hidden, size)) is not None:
-            plate = _warped(plate, matrix)
+        else:
+            if (motion := _camera_flow(flow, hidden)) is not None:
+                plate, flow = _warped(plate, _matrix(motion, size)), flow - motion
+            unseen = hidden | _moving(flow, hidden.shape)  # what passes by is no background
         if forget.any():
             plate[imaging.resize_map(imaging.dilate(forget, 4).view(np.uint8), size) > 0] = 0
         filled = fill(image, hidden, plate) if hidden.any() else image.copy()
-        self._plate = _seen(image, hidden, plate)
+        self._plate = _seen(image, unseen, plate)
         return filled
+
+
+def _moving(flow: Float32Array, grid: tuple[int, ...]) -> Mask:
+    """The cells that move, or are next to some that do."""
+    is_fast = cv2.magnitude(*cv2.split(flow)) > _STILL * min(flow.shape[:2])
+    return imaging.resize_map(imaging.dilate(is_fast, 2).view(np.uint8), grid) > 0
 
 
 def fill(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:

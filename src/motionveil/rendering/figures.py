@@ -37,29 +37,12 @@ from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth
 from .heads import SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
+from .outfits import Outfit
 
-# Colours are muted, as networks take bright figures for toys.
-TOPS = (
-    (84, 116, 160),
-    (160, 88, 80),
-    (98, 128, 104),
-    (186, 162, 112),
-    (126, 106, 142),
-    (92, 136, 144),
-    (168, 170, 178),
-)
-TROUSERS = ((62, 76, 104), (62, 62, 68), (72, 82, 96))
 _SHOES = (48, 44, 44)
 _HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
-
-
-class Outfit(NamedTuple):
-    """The colours of a figure's clothes."""
-
-    top: Colour
-    trousers: Colour
 
 
 class _Side(NamedTuple):
@@ -83,11 +66,12 @@ class _Side(NamedTuple):
 
 
 class _Pose(NamedTuple):
-    """sides: the farther first; none without joints. reach: see `reach_of`."""
+    """sides: the farther first; none without joints. reach: see `reach_of`. others: see `layers_of`."""
 
     sides: list[_Side]
     reach: float
     head: Head | None
+    others: Sequence[Head]
 
     @property
     def spine(self) -> tuple[complex, complex]:
@@ -99,15 +83,17 @@ class _Pose(NamedTuple):
         return Stroke(points, [self.reach * each for each in radii], value)
 
 
-def layers_of(person: Silhouette, outfit: Outfit, cloth: Cloth, heads: Heads, scale: float) -> Iterator[Layer]:
-    """Draw a figure from back to front, for a picture with `scale` pixels per cell."""
+def layers_of(
+    person: Silhouette, others: Sequence[Head], outfit: Outfit, cloth: Cloth, heads: Heads, scale: float
+) -> Iterator[Layer]:
+    """Draw a figure from back to front, for a picture with `scale` pixels per cell. others: heads behind it."""
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
     order = sorted((0, 1), key=lambda side: -keypoints[[WRIST + side, KNEE + side], 3].sum())
     sides, reach = [_side(keypoints, side) for side in order], reach_of(keypoints)
     if all(each.seen < 3 for each in sides):  # without any foot, the pose network makes up knees
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
     head = None if person.head is None else Head(*person.head.tolist())
-    pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head)
+    pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others)
     yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)
     if head is not None:
         yield heads.layer(head, scale)
@@ -189,6 +175,8 @@ def _body(
         _add_trousers(colours, part([_LEG]), whole, outfit, window)
     if pose.sides:
         shape = _fitted(shape, part([_LEG] * (min(side.seen for side in pose.sides) < 3)), pose, window)
+        faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
+        shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
     elif (of_hands := part([_HAND])).sum() > 0.2 * whole.sum():  # lesser patches come and go
         skin[blurred(of_hands, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255

@@ -94,7 +94,7 @@ def direction(vector: complex) -> complex:
 
 
 def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
-    """Draw a layer into a picture (H, W, 3) that has `scale` pixels per cell."""
+    """Draw a layer into a picture (H, W, 3), or (H, W, 4) with premultiplied alpha, with `scale` pixels per cell."""
     zoom, corner = scale / layer.window.scale, (layer.window.origin + 0.5 + 0.5j) * scale - 0.5 - 0.5j
     x, y, width, height = cv2.boundingRect((layer.pixels[..., 3] > 40).view(np.uint8))
     left, top = max(0, int(corner.real + zoom * (x - 1))), max(0, int(corner.imag + zoom * (y - 1)))
@@ -106,7 +106,9 @@ def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
     placed = cv2.warpAffine(layer.pixels, matrix, inside.shape[1::-1], borderMode=cv2.BORDER_REPLICATE)
     ramp = ((np.arange(256, dtype=np.float32) / 255 - 0.5) * max(2.5, layer.edge * zoom) + 0.5).clip(0, 1)
     alpha = cv2.LUT(cv2.extractChannel(placed, 3), ramp * np.float32(layer.opacity))
-    cv2.blendLinear(cv2.cvtColor(placed, cv2.COLOR_RGBA2RGB), inside, alpha, 1 - alpha, inside)
+    colours = cv2.cvtColor(placed, cv2.COLOR_RGBA2RGB)
+    colours = cv2.cvtColor(colours, cv2.COLOR_RGB2RGBA) if canvas.shape[2] == 4 else colours
+    cv2.blendLinear(colours, inside, alpha, 1 - alpha, inside)
 
 
 def limbs(groups: Sequence[Sequence[Stroke]], colour: Colour, scale: float, sides: tuple[int, int]) -> Layer:

@@ -53,7 +53,8 @@ class Subject:
         ]
         has_head = sum(weight for _, weight in known) >= 0.5 and not set(HEAD).isdisjoint(parts)
         head = np.average([head for head, _ in known], 0, [weight for _, weight in known]) if has_head else None
-        return Silhouette(self.views[0].number, box, grid, shares, values, keypoints, head)
+        vagueness = float(np.average([view.vagueness for view in self.views], weights=self.weights))
+        return Silhouette(self.views[0].number, box, grid, shares, values, keypoints, head, vagueness)
 
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
         """Those of these parts. What only one view has loses confidence with the distance from it."""

@@ -52,6 +52,7 @@ class Detection:
         head: (10,) float32, see `Head`.
         is_assumed: Whether it was carried over from another keyframe, because the networks missed it in this one.
         is_recognised: Whether its colours fit its own track at least as well as any other.
+        vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
     """
 
     left: int
@@ -66,6 +67,7 @@ class Detection:
     head: Float32Array | None = field(default=None, repr=False)
     is_assumed: bool = False
     is_recognised: bool = True
+    vagueness: float = 0.0
 
     @property
     def box(self) -> Box:

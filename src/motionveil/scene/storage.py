@@ -54,7 +54,7 @@ _DAMAGE = (
     OverflowError,
 )
 _ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(Head._fields),)}
-_PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised")
+_PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised", "vagueness")
 
 
 @dataclass(frozen=True)
@@ -347,5 +347,7 @@ def decoded(index: int, data: bytes) -> Keyframe:
         floats: dict[str, Any] = {
             name: arrays[f"{name} {number}"].reshape(_ARRAYS[name]).astype(np.float32) for name in names
         }
+        if not 0 <= record.get("vagueness", 0) <= 1:
+            raise ValueError
         detections.append(Detection(cells=cells, **floats, **record))
     return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading))

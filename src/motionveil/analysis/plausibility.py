@@ -1,0 +1,95 @@
+"""Drops landmarks that no body can have. Networks make them up for people who overlap, or are cut off by the frame."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+import numpy as np
+
+from .._core.types import Float32Array
+from ..scene.keypoints import BODY, ELBOW, HANDS, SHOULDER, Head, reach_of
+from ..scene.motion import displacements, shift_of
+from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values
+from .landmarks import with_head
+
+_NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
+_WIDEST = 2.7  # width of a head with its hair, in its radii
+_PARTS = 0.3  # least area of the parts of a head, in squares of its radius
+_ENCLOSED = 0.6  # largest share of a ring around a head that lies on its silhouette
+_ABOVE = 0.2  # largest share of that silhouette above its crown
+_FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
+
+
+def plausible(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Yield keyframes in which people have a head if their parts show one, and no impossible landmarks."""
+    before: dict[int, Detection] = {}
+    for keyframe in keyframes:
+        people = [_in_one_piece(_within_frame(with_outstanding_head(with_head(each)))) for each in keyframe.detections]
+        flow = None if keyframe.flows is None else displacements(keyframe.flows)[0][-1]
+        steady = (_without_jump(each, before.get(each.track), flow, keyframe.grid) for each in people)
+        yield replace(keyframe, detections=tuple(steady))
+        before = {each.track: each for each in people}
+
+
+def has_face(person: Detection) -> bool:
+    """Whether the face network confirmed somebody's head."""
+    return person.head is not None and 0 <= Head(*person.head).eyes < 1
+
+
+def without_joints(person: Detection) -> Detection:
+    """Somebody with their hands alone, and with their head unless it came from the joints."""
+    hands = np.array(person.keypoints)
+    hands[BODY] = 0
+    person = replace(person, keypoints=hands if hands.any() else None)
+    return person if has_face(person) else with_head(replace(person, head=None))
+
+
+def _within_frame(person: Detection) -> Detection:
+    """What the top of the frame cuts through is a trunk, if it is wider than a head, or has none of its parts."""
+    if person.head is None or has_face(person) or person.top > 0:
+        return person
+    head, width = Head(*person.head), person.silhouette[-person.top : 2 - person.top].any(0).sum()
+    has_parts = has_values(person.cells, HEAD).sum() > _PARTS * head.radius**2
+    if head.y > _WIDEST * head.radius or (width < _WIDEST * head.radius and has_parts):
+        return person
+    return replace(without_joints(person) if person.has_joints else person, head=None)
+
+
+def with_outstanding_head(person: Detection) -> Detection:
+    """A head that only the parts show must lie on them, and stand out at the top. A dark sleeve does not."""
+    if person.head is None or (head := Head(*person.head.tolist())).eyes >= 0:
+        return person
+    x, y, reach = round(head.x), round(head.y), round(2 * head.radius) + 1
+    cells = person.within((x - reach, y - reach, x + reach + 1, y + reach + 1))
+    distances = np.hypot(*np.ogrid[-reach : reach + 1, -reach : reach + 1]) / reach
+    on_parts = has_values(cells, HEAD)[distances <= 0.5].mean()
+    enclosed = has_values(cells, range(1, FRINGE))[(distances > 0.8) & (distances <= 1)].mean()
+    above = person.silhouette[: max(0, round(head.y - 1.2 * head.radius) - person.top)].sum()
+    is_on_top = above < _ABOVE * person.silhouette.sum()
+    return person if on_parts > 0.3 and enclosed < _ENCLOSED and is_on_top else replace(person, head=None)
+
+
+def _in_one_piece(person: Detection) -> Detection:
+    """A head sits on its shoulders, and a hand on its forearm."""
+    if person.keypoints is None or not person.has_joints:
+        return person
+    keypoints, reach = person.keypoints.copy(), reach_of(person.keypoints)
+    if person.head is not None:
+        neck = keypoints[SHOULDER : SHOULDER + 2, :2].mean(0) - person.head[:2]
+        if np.linalg.norm(neck) > _NECK * Head(*person.head).radius:
+            return without_joints(person)
+    for side, hand in enumerate(HANDS):
+        keypoints[hand] *= np.linalg.norm(keypoints[hand.start, :2] - keypoints[ELBOW + side, :2]) < _FOREARM * reach
+    return replace(person, keypoints=keypoints)
+
+
+def _without_jump(
+    person: Detection, last: Detection | None, flow: Float32Array | None, grid: tuple[int, int]
+) -> Detection:
+    """A head that only the parts show counts if it is where it just was, or has moved with its body."""
+    if person.head is None or Head(*person.head).eyes >= 0 or last is None or last.head is None or flow is None:
+        return person
+    shifts = np.array([(0, 0), shift_of(person, flow, grid), np.subtract(last.box, person.box).reshape(2, 2).mean(0)])
+    distance = np.linalg.norm(person.head[:2] + shifts - last.head[:2], axis=1).min()
+    return person if distance < Head(*person.head).radius + 2 else replace(person, head=None)
