@@ -1,7 +1,7 @@
 """Time and memory of whole processes, side by side: ``python -m scripts.speed CLIP… [--other COMMAND]…``.
 
 Each clip is analysed, rendered from its scene, and transcoded by FFmpeg, in turns; the medians are summed over all
-clips. --other adds a command, such as ``"deface {clip} -o {output}"``.
+clips. --other adds a command, such as ``"deface {clip} -o {output}"``. --once adds one that is not repeated.
 
 With --jobs, clips are analysed by one worker, and by so many, as processes and on Ray, and are then rendered. Each
 worker has one thread. The wall time is what counts, as the processor time of workers is not always included.
@@ -44,10 +44,11 @@ def measured(command: str, clip: Path, folder: Path) -> tuple[float, float, floa
 
 
 def compare_commands(options: argparse.Namespace, folder: Path) -> None:
-    commands, medians = COMMANDS | {each.partition(" {")[0]: each for each in options.other}, []
+    commands, medians = COMMANDS | {each.partition(" {")[0]: each for each in options.other + options.once}, []
+    repeated = [each for each in commands.values() if each not in options.once]
     for clip in options.clips:
-        runs = [[measured(each, clip, folder) for each in commands.values()] for _ in range(options.repeats)]
-        medians.append(np.median(runs, 0))
+        runs = [[measured(each, clip, folder) for each in repeated] for _ in range(options.repeats)]
+        medians.append([*np.median(runs, 0), *(measured(each, clip, folder) for each in options.once)])
         print(clip.name, *(f"{each[0]:.1f} s, {each[2]:.0f} MB;" for each in medians[-1]), flush=True)
     totals = dict(zip(commands, np.sum(medians, 0), strict=True))
     print("| | processor seconds | relative to FFmpeg | wall seconds | peak MB |\n|---|--:|--:|--:|--:|")
@@ -75,6 +76,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clips", nargs="+", type=Path)
     parser.add_argument("--other", action="append", default=[])
+    parser.add_argument("--once", action="append", default=[])
     parser.add_argument("--jobs", type=int)
     parser.add_argument("--repeats", type=int, default=3)
     options = parser.parse_args()

@@ -11,8 +11,8 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.keypoints import BODY, HANDS, KEYPOINTS
-from motionveil.scene.scene import Detection, Keyframe
+from motionveil.scene.keypoints import BODY, HANDS, KEYPOINTS, Head
+from motionveil.scene.scene import HEAD, Detection, Keyframe
 
 HAND, TORSO, LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "torso", "leg"))
 
@@ -72,3 +72,18 @@ def test_nobody_turns_over_for_an_instant() -> None:
     people = [person(group=BODY, size=-60 if index == 5 else 60) for index in range(11)]
     (steadied,) = [*smoothed(keyframes_of(people), Tuning())][5].detections
     assert np.allclose(np.array(steadied.keypoints), np.array(people[0].keypoints))
+
+
+@pytest.mark.parametrize(("step", "group", "vagueness"), [(0, None, 0), (40, None, 1), (40, BODY, 0)])
+def test_an_outline_that_jumps_is_vague_unless_it_has_joints(step: int, group: slice | None, vagueness: float) -> None:
+    people = [replace(person(group=group), left=40 + step * (index % 2), number=1, score=0.5) for index in range(31)]
+    keyframes = [replace(each, changed=~each.changed) for each in keyframes_of(people)]
+    assert [*smoothed(keyframes, Tuning())][15].detections[0].vagueness == vagueness
+
+
+def test_a_head_keeps_its_face_while_it_stays_in_place() -> None:
+    heads = [Head(70, 40, 12, 0, 1, 0, 0, -1, -1 if 7 < index < 14 else 0.5) for index in range(21)]
+    people = [replace(person(HEAD[0]), head=np.array(each, np.float32)) for each in heads]
+    head = [*smoothed(keyframes_of(people), Tuning())][10].detections[0].head
+    assert head is not None
+    assert Head(*head).eyes == 0.5

@@ -14,8 +14,9 @@ from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values
 from .landmarks import with_head
 
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
-_WIDEST = 2.7  # width of a head with its hair, in its radii
-_PARTS = 0.3  # least area of the parts of a head, in squares of its radius
+_WIDEST = 2.3  # width of a head with its hair, in its radii
+_SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to the root of their area
+_ON_PARTS = 0.3  # least share of a head that lies on the parts of one
 _ENCLOSED = 0.6  # largest share of a ring around a head that lies on its silhouette
 _ABOVE = 0.2  # largest share of that silhouette above its crown
 _FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
@@ -46,12 +47,11 @@ def without_joints(person: Detection) -> Detection:
 
 
 def _within_frame(person: Detection) -> Detection:
-    """What the top of the frame cuts through is a trunk, if it is wider than a head, or has none of its parts."""
+    """Networks put a small head on a trunk that the top of the frame cuts through. The cut is too wide for it."""
     if person.head is None or has_face(person) or person.top > 0:
         return person
     head, width = Head(*person.head), person.silhouette[-person.top : 2 - person.top].any(0).sum()
-    has_parts = has_values(person.cells, HEAD).sum() > _PARTS * head.radius**2
-    if head.y > _WIDEST * head.radius or (width < _WIDEST * head.radius and has_parts):
+    if head.radius > _SMALL * np.sqrt(person.silhouette.sum()) or not head.y < _WIDEST * head.radius < width:
         return person
     return replace(without_joints(person) if person.has_joints else person, head=None)
 
@@ -67,7 +67,7 @@ def with_outstanding_head(person: Detection) -> Detection:
     enclosed = has_values(cells, range(1, FRINGE))[(distances > 0.8) & (distances <= 1)].mean()
     above = person.silhouette[: max(0, round(head.y - 1.2 * head.radius) - person.top)].sum()
     is_on_top = above < _ABOVE * person.silhouette.sum()
-    return person if on_parts > 0.3 and enclosed < _ENCLOSED and is_on_top else replace(person, head=None)
+    return person if on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top else replace(person, head=None)
 
 
 def _in_one_piece(person: Detection) -> Detection:

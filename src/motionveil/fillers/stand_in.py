@@ -17,7 +17,7 @@ from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.outfits import Outfit, Wardrobe
 from ..rendering.skeleton import draw_skeleton
-from ..scene.keypoints import Head
+from ..scene.keypoints import BODY, Head
 from ..scene.scene import grid_of
 
 _THING = (112, 116, 122)  # the colour of hidden objects and areas
@@ -53,7 +53,7 @@ class StandIn:
         for clip in clips:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
-                people = sorted(clip.people[index] if clip.people else (), key=lambda each: each.box[3])
+                people = sorted(clip.people[index] if clip.people else (), key=_depth)
                 hidden = _on_grid(opacity, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
                 # Text that was missed in earlier frames would stay readable.
@@ -93,6 +93,11 @@ class Skeleton(StandIn):
                 draw_skeleton(picture, len(picture) / len(hidden), person, outfit.top)
 
         return draw
+
+
+def _depth(person: Silhouette) -> tuple[bool, int]:
+    """Sorts people from back to front. Where two claim one place, joints are the better evidence."""
+    return person.keypoints is not None and bool(person.keypoints[BODY].any()), person.box[3]
 
 
 def _still(person: Silhouette) -> Silhouette:

@@ -1,8 +1,9 @@
-"""A figure is only as sharp as its outline is certain. Vague ones are out of focus, and change slowly."""
+"""Calms figures. Those with an uncertain outline are out of focus, and none appears, changes or vanishes at once."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache, partial
 from typing import NamedTuple
 
 import cv2
@@ -10,13 +11,16 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.motion import warped
+from ..scene.keypoints import BODY, KEYPOINTS, KNEE, VISIBLE
+from ..scene.motion import shift_of, warped
+from ..scene.scene import Detection
 from .layers import Layer, blurred, lay
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
 _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
 _SECONDS = 0.25  # over which the vaguest figures are averaged
+_DISSOLVE = 0.2  # seconds in which a figure appears, vanishes, or turns into one of another kind
 _SCALE = 0.4  # pixels per cell of blurred figures
 _RIM = 8  # cells in which they fade towards the edge of the cover
 
@@ -34,13 +38,49 @@ class Figure(NamedTuple):
         widest = min(_BLUR * size, _WIDEST * min(self.person.grid) + _TOLERANCE)
         return max(0.0, self.person.vagueness * widest - _TOLERANCE)
 
+    def moved(self, flow: Float32Array) -> Figure:
+        """The same in the next frame, given the flow from there."""
+        place = Detection(*self.person.box[:2], self.person.parts, 0)
+        shift = complex(*shift_of(place, flow, self.person.grid))
+        layers = [each._replace(window=each.window._replace(origin=each.window.origin - shift)) for each in self.layers]
+        return Figure(self.person, layers)
+
+
+class _Shown(NamedTuple):
+    """What was drawn for somebody: a figure, its haze, and an earlier figure with its share in a dissolve."""
+
+    figure: Figure | None = None
+    haze: Float32Array | None = None
+    earlier: Figure | None = None
+    share: float = 0.0
+
+    def followed_by(self, figure: Figure | None, flow: Float32Array, seconds: float) -> _Shown:
+        """The same in the next frame, moved along the flow to this one. A figure of another kind starts a dissolve."""
+        earlier, share = self.earlier, self.share
+        if _kind(figure) != _kind(self.figure):
+            if share and _kind(figure) == _kind(earlier):  # the dissolve turns back
+                earlier, share = self.figure, 1 - share
+            elif share <= 0.5:
+                earlier, share = self.figure, 1.0
+        share -= seconds / _DISSOLVE
+        haze = None if self.haze is None else warped(self.haze, flow)
+        return _Shown(figure, haze, earlier.moved(flow) if earlier and share > 0 else None, max(0.0, share))
+
+
+def _kind(figure: Figure | None) -> tuple[bool, ...]:
+    """Whether a figure has a head, joints, knees, and hands without joints. Each changes its look at once."""
+    if figure is None:
+        return ()
+    keypoints = figure.person.keypoints
+    seen = np.zeros(len(KEYPOINTS), bool) if keypoints is None else keypoints[:, 2] >= VISIBLE
+    return figure.person.head is not None, seen[BODY].any(), seen[KNEE : KNEE + 2].any(), seen.any()
+
 
 class Focus:
     """Draws the figures of one video. Call it once per frame."""
 
     def __init__(self) -> None:
-        self._hazes: dict[int, Float32Array] = {}  # blurred figures by number: RGBA with premultiplied alpha
-        self._present: set[int] = set()
+        self._shown: dict[int, _Shown] = {}
         self._time = -np.inf
 
     def __call__(
@@ -50,32 +90,51 @@ class Focus:
 
         hidden: the covered cells. flow: to the previous frame; None if a shot begins. time: in seconds.
         """
-        shape = max(1, round(_SCALE * hidden.shape[0])), max(1, round(_SCALE * hidden.shape[1]))
-        seconds = np.inf if flow is None else abs(time - self._time)
-        last = {} if flow is None else {number: warped(each, flow) for number, each in self._hazes.items()}
-        present, room = {each.person.number for each in figures}, np.ones(shape, np.float32)
-        if last or any(each.blur for each in figures):
-            room = imaging.resize_map(imaging.distance_transform(hidden).clip(0, _RIM) / _RIM, shape)
-        gone = (number for number, haze in last.items() if number not in present and haze[..., 3].max() > 16)
-        self._hazes = {number: last[number] * np.float32(np.exp(-seconds / _SECONDS)) for number in gone}
-        for haze in self._hazes.values():
-            _lay_haze(picture, haze, room)
-        for figure in figures:
-            number, blur = figure.person.number, figure.blur
-            if blur:
-                haze = _haze(figure, shape)
-                # A haze that lags behind a figure that is still partly sharp would show it twice.
-                memory = _SECONDS * min(figure.person.vagueness, blur / _SHARP - 1)
-                if memory > 0 and (number in last or number not in self._present):
-                    haze += np.float32(np.exp(-seconds / memory)) * (last.get(number, 0) - haze)
-                self._hazes[number] = haze
-                _lay_haze(picture, haze, room)
-            for layer in figure.layers if blur < _SHARP else ():
-                lay(picture, len(picture) / len(hidden), layer._replace(opacity=(1 - blur / _SHARP) * layer.opacity))
-        self._present, self._time = present, time
+        present, seconds, last = {each.person.number: each for each in figures}, abs(time - self._time), self._shown
+        self._shown, self._time = {}, time
+        room = cache(partial(_room, hidden))
+        for number in [*(each for each in last if each not in present), *present]:
+            figure = present.get(number)
+            shown = _Shown(figure) if flow is None else last.get(number, _Shown()).followed_by(figure, flow, seconds)
+            other = picture.copy() if shown.share else picture
+            if shown.earlier:
+                _draw(other, shown.earlier, room)
+            haze = _draw(picture, figure, room, shown.haze, seconds) if figure else None
+            if shown.share:
+                cv2.addWeighted(other, shown.share, picture, 1 - shown.share, 0, picture)
+            if figure or shown.share:
+                self._shown[number] = shown._replace(haze=haze)
 
 
-def _haze(figure: Figure, shape: tuple[int, int]) -> Float32Array:
+def _room(hidden: Mask) -> Float32Array:
+    """The opacity that hazes may have: it falls to 0 at the edge of the cover."""
+    shape = [max(1, round(_SCALE * each)) for each in hidden.shape]
+    return imaging.resize_map(imaging.distance_transform(hidden).clip(0, _RIM) / _RIM, shape)
+
+
+def _draw(
+    picture: UInt8Array,
+    figure: Figure,
+    room: Callable[[], Float32Array],
+    last: Float32Array | None = None,
+    seconds: float = 0.0,
+) -> Float32Array | None:
+    """Draw a figure. Returns its haze, if any: RGBA with premultiplied alpha, averaged with the one `seconds` ago."""
+    haze, blur = None, figure.blur
+    if blur:
+        haze = _haze(figure, room().shape)
+        # A haze that lags behind a figure that is still partly sharp would show it twice.
+        memory = _SECONDS * min(figure.person.vagueness, blur / _SHARP - 1)
+        if memory > 0 and last is not None:
+            haze += np.float32(np.exp(-seconds / memory)) * (last - haze)
+        _lay_haze(picture, haze, room())
+    for layer in figure.layers if blur < _SHARP else ():
+        opacity = (1 - blur / _SHARP) * layer.opacity
+        lay(picture, len(picture) / figure.person.grid[0], layer._replace(opacity=opacity))
+    return haze
+
+
+def _haze(figure: Figure, shape: tuple[int, ...]) -> Float32Array:
     canvas = np.zeros((*shape, 4), np.uint8)
     for layer in figure.layers:
         lay(canvas, len(canvas) / figure.person.grid[0], layer)

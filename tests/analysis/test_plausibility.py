@@ -1,0 +1,67 @@
+"""Landmarks that no body can have."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.plausibility import plausible
+from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
+from motionveil.scene.scene import HEAD, Detection
+
+from .test_smoothing import TORSO, keyframes_of
+
+
+def standing(top: int = 20, head_y: float = 12, hand_y: float = 70, eyes: float = 1.0) -> Detection:
+    """A trunk of 60 by 140 cells with joints, a head of radius 10 and one hand. The rows count from its top."""
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[BODY], keypoints[HANDS[0]] = (70, top + 70, 1, 0), (55, top + hand_y, 1, 0)
+    for joint, y in ((SHOULDER, 30), (ELBOW, 55), (HIP, 80)):
+        keypoints[joint : joint + 2, :2] = (55, top + y), (85, top + y)
+    head = np.array(Head(70, top + head_y, 10, 0, 1, 0, 0, -1, eyes), np.float32)
+    return Detection(40, top, np.full((140, 60), TORSO, np.uint8), 0.9, track=1, keypoints=keypoints, head=head)
+
+
+def with_hair(row: int, column: int = 0) -> Detection:
+    """A trunk without landmarks, and 20 by 20 cells of hair: on top of it in row 0, and otherwise inside it."""
+    cells = np.zeros((140, 100), np.uint8)
+    cells[20:] = TORSO
+    cells[row : row + 20, 20 + column : 40 + column] = HEAD[0]
+    return Detection(40, 20, cells, 0.9, track=1)
+
+
+def last_of(*people: Detection) -> Detection:
+    return [*plausible(keyframes_of([*people]))][-1].detections[0]
+
+
+def test_a_whole_body_keeps_its_landmarks() -> None:
+    person = last_of(standing())
+    assert (person.has_joints, len(person.hands), person.head is not None) == (True, 1, True)
+
+
+def test_joints_far_from_the_face_are_somebody_else_s() -> None:
+    person = last_of(standing(head_y=-10, eyes=0.5))
+    assert (person.has_joints, person.head is not None) == (False, True)
+
+
+def test_a_hand_beyond_the_forearm_is_dropped() -> None:
+    person = last_of(standing(hand_y=130))
+    assert (person.has_joints, len(person.hands)) == (True, 0)
+
+
+@pytest.mark.parametrize(("eyes", "is_kept"), [(1.0, False), (0.5, True)])
+def test_a_trunk_that_is_cut_off_has_no_head_unless_a_face_is_seen(eyes: float, is_kept: bool) -> None:
+    person = last_of(standing(top=0, eyes=eyes))
+    assert person.has_joints == (person.head is not None) == is_kept
+
+
+@pytest.mark.parametrize(("row", "is_head"), [(0, True), (70, False)])
+def test_a_dark_patch_is_a_head_only_on_top_of_a_body(row: int, is_head: bool) -> None:
+    assert (last_of(with_hair(row)).head is not None) == is_head
+
+
+def test_a_head_moves_only_with_its_body() -> None:
+    assert last_of(with_hair(0), with_hair(0, 40)).head is None
+    assert last_of(with_hair(0), replace(with_hair(0), left=80)).head is not None

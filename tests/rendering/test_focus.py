@@ -1,0 +1,71 @@
+"""Figures that are out of focus, dissolve, and stand out from the background."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import Silhouette
+from motionveil.rendering.focus import Figure, Focus
+from motionveil.rendering.layers import Stroke, limbs
+from motionveil.rendering.outfits import TOPS, Wardrobe
+
+SIDE = 200
+
+
+def disc(vagueness: float = 0.0, number: int = 1) -> Figure:
+    """A white figure with a radius of 40 cells, in the middle."""
+    shares = np.ones((80, 80), np.float32)
+    person = Silhouette(
+        number, (60, 60, 140, 140), (SIDE, SIDE), shares, shares.astype(np.uint8), None, None, vagueness
+    )
+    return Figure(person, [limbs([[Stroke([100 + 100j, 101 + 100j], [40, 40])]], (255, 255, 255), 1.0, (48, 192))])
+
+
+def film(figures: Sequence[Figure | None], cuts: Sequence[int] = (0,), covered: bool = True) -> np.ndarray:
+    """The middle row of each frame, on black, at 25 frames per second."""
+    focus, pictures = Focus(), np.zeros((len(figures), SIDE, SIDE, 3), np.uint8)
+    for index, figure in enumerate(figures):
+        flow = None if index in cuts else np.zeros((50, 50, 2), np.float32)
+        focus(pictures[index], [figure] if figure else [], np.full((SIDE, SIDE), covered), flow, index / 25)
+    return pictures[:, SIDE // 2, :, 0].astype(int)
+
+
+def test_a_vague_figure_has_a_soft_outline_but_is_opaque() -> None:
+    sharp, vague = film([disc()])[0], film([disc(1.0)])[0]
+    assert np.abs(np.diff(vague)).max() < 0.4 * np.abs(np.diff(sharp)).max()
+    assert abs(vague[100] - sharp[100]) < 10
+
+
+def test_a_haze_needs_a_cover() -> None:
+    assert not film([disc(1.0)], covered=False).any()
+
+
+@pytest.mark.parametrize("vagueness", [0.0, 1.0])
+def test_figures_dissolve_within_a_shot(vagueness: float) -> None:
+    middle = film([None] * 2 + [disc(vagueness)] * 8 + [None] * 8)[:, 100]
+    assert np.abs(np.diff(middle)).max() < 0.25 * middle[9]
+    assert middle[-1] == 0
+
+
+def test_a_figure_that_is_missed_for_a_frame_hardly_fades() -> None:
+    middle = film([disc()] * 3 + [None] + [disc()] * 3)[:, 100]
+    assert middle.min() > 0.75 * middle[0]
+
+
+def test_nothing_dissolves_across_a_cut() -> None:
+    first, second, third = film([disc(1.0), None, disc(1.0)], cuts=(0, 1, 2))
+    assert not second.any()
+    assert np.array_equal(first, third)
+
+
+@pytest.mark.parametrize("colour", TOPS)
+def test_nobody_wears_the_colour_of_the_background_while_there_is_a_choice(colour: tuple[int, int, int]) -> None:
+    background = np.full((SIDE, SIDE, 3), colour, np.uint8)
+    for seed in range(10):
+        wardrobe = Wardrobe(np.random.default_rng(seed))
+        tops = [tuple(wardrobe(disc(number=number).person, background).top) for number in (*range(1, 8), 1)]
+        assert sorted(tops[:7]) == sorted(TOPS)
+        assert tops[6:] == [colour, tops[0]]
