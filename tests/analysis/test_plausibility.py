@@ -14,10 +14,10 @@ from motionveil.scene.scene import HEAD, Detection
 from .test_smoothing import TORSO, keyframes_of
 
 
-def standing(top: int = 20, head_y: float = 12, hand_y: float = 70, eyes: float = 1.0) -> Detection:
+def standing(top: int = 20, head_y: float = 12, eyes: float = 1.0) -> Detection:
     """A trunk of 60 by 140 cells with joints, a head of radius 10 and one hand. The rows count from its top."""
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
-    keypoints[BODY], keypoints[HANDS[0]] = (70, top + 70, 1, 0), (55, top + hand_y, 1, 0)
+    keypoints[BODY], keypoints[HANDS[0]] = (70, top + 70, 1, 0), (55, top + 70, 1, 0)
     for joint, y in ((SHOULDER, 30), (ELBOW, 55), (HIP, 80)):
         keypoints[joint : joint + 2, :2] = (55, top + y), (85, top + y)
     head = np.array(Head(70, top + head_y, 10, 0, 1, 0, 0, -1, eyes), np.float32)
@@ -44,11 +44,6 @@ def test_a_whole_body_keeps_its_landmarks() -> None:
 def test_joints_far_from_the_face_are_somebody_else_s() -> None:
     person = last_of(standing(head_y=-10, eyes=0.5))
     assert (person.has_joints, person.head is not None) == (False, True)
-
-
-def test_a_hand_beyond_the_forearm_is_dropped() -> None:
-    person = last_of(standing(hand_y=130))
-    assert (person.has_joints, len(person.hands)) == (True, 0)
 
 
 @pytest.mark.parametrize(("eyes", "is_kept"), [(1.0, False), (0.5, True)])

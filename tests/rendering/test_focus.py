@@ -1,4 +1,4 @@
-"""Figures that are out of focus, dissolve, and stand out from the background."""
+"""Figures that are out of focus, or dissolve."""
 
 from __future__ import annotations
 
@@ -10,17 +10,14 @@ import pytest
 from motionveil._core.types import Silhouette
 from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.layers import Stroke, limbs
-from motionveil.rendering.outfits import TOPS, Wardrobe
 
 SIDE = 200
 
 
-def disc(vagueness: float = 0.0, number: int = 1) -> Figure:
+def disc(vagueness: float = 0.0) -> Figure:
     """A white figure with a radius of 40 cells, in the middle."""
     shares = np.ones((80, 80), np.float32)
-    person = Silhouette(
-        number, (60, 60, 140, 140), (SIDE, SIDE), shares, shares.astype(np.uint8), None, None, vagueness
-    )
+    person = Silhouette(1, (60, 60, 140, 140), (SIDE, SIDE), shares, shares.astype(np.uint8), None, None, vagueness)
     return Figure(person, [limbs([[Stroke([100 + 100j, 101 + 100j], [40, 40])]], (255, 255, 255), 1.0, (48, 192))])
 
 
@@ -59,13 +56,3 @@ def test_nothing_dissolves_across_a_cut() -> None:
     first, second, third = film([disc(1.0), None, disc(1.0)], cuts=(0, 1, 2))
     assert not second.any()
     assert np.array_equal(first, third)
-
-
-@pytest.mark.parametrize("colour", TOPS)
-def test_nobody_wears_the_colour_of_the_background_while_there_is_a_choice(colour: tuple[int, int, int]) -> None:
-    background = np.full((SIDE, SIDE, 3), colour, np.uint8)
-    for seed in range(10):
-        wardrobe = Wardrobe(np.random.default_rng(seed))
-        tops = [tuple(wardrobe(disc(number=number).person, background).top) for number in (*range(1, 8), 1)]
-        assert sorted(tops[:7]) == sorted(TOPS)
-        assert tops[6:] == [colour, tops[0]]

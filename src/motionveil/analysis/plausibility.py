@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import BODY, ELBOW, HANDS, SHOULDER, Head, reach_of
+from ..scene.keypoints import BODY, SHOULDER, Head
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values
 from .landmarks import with_head
@@ -19,7 +19,6 @@ _SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to t
 _ON_PARTS = 0.3  # least share of a head that lies on the parts of one
 _ENCLOSED = 0.6  # largest share of a ring around a head that lies on its silhouette
 _ABOVE = 0.2  # largest share of that silhouette above its crown
-_FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
 
 
 def plausible(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
@@ -71,17 +70,11 @@ def with_outstanding_head(person: Detection) -> Detection:
 
 
 def _in_one_piece(person: Detection) -> Detection:
-    """A head sits on its shoulders, and a hand on its forearm."""
-    if person.keypoints is None or not person.has_joints:
+    """A head sits on its shoulders."""
+    if person.keypoints is None or person.head is None or not person.has_joints:
         return person
-    keypoints, reach = person.keypoints.copy(), reach_of(person.keypoints)
-    if person.head is not None:
-        neck = keypoints[SHOULDER : SHOULDER + 2, :2].mean(0) - person.head[:2]
-        if np.linalg.norm(neck) > _NECK * Head(*person.head).radius:
-            return without_joints(person)
-    for side, hand in enumerate(HANDS):
-        keypoints[hand] *= np.linalg.norm(keypoints[hand.start, :2] - keypoints[ELBOW + side, :2]) < _FOREARM * reach
-    return replace(person, keypoints=keypoints)
+    neck = person.keypoints[SHOULDER : SHOULDER + 2, :2].mean(0) - person.head[:2]
+    return without_joints(person) if np.linalg.norm(neck) > _NECK * Head(*person.head).radius else person
 
 
 def _without_jump(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import product
 
 import cv2
 import numpy as np
@@ -12,10 +13,9 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
-from ..rendering.figures import layers_of
+from ..rendering.figures import TOPS, TROUSERS, Outfit, layers_of
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
-from ..rendering.outfits import Outfit, Wardrobe
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import BODY, Head
 from ..scene.scene import grid_of
@@ -48,8 +48,7 @@ class StandIn:
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
         """The background with figures in the hidden regions of each clip."""
-        plate, generator = CleanPlate(), np.random.default_rng(self.seed)
-        wardrobe, draw = Wardrobe(generator, is_uniform=self.same_colours), self._painter(generator)
+        plate, outfits, draw = CleanPlate(), self._outfits(), self._painter()
         for clip in clips:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
@@ -62,13 +61,20 @@ class StandIn:
                 )
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
-                dressed = [(each, wardrobe(each, picture)) for each in people]
+                dressed = [(each, outfits[(each.number - 1) % len(outfits)]) for each in people]
                 draw(picture, dressed, hidden, flow, float(clip.pts[index]))
                 pictures.append(imaging.resize_image(picture, frame.shape))
             yield imaging.stack(pictures)
 
-    def _painter(self, generator: np.random.Generator) -> _Painter:
-        texture, heads, clothes, focus = draw_texture(generator), Heads(), dict[int, Cloth](), Focus()
+    def _outfits(self) -> list[Outfit]:
+        generator = np.random.default_rng(self.seed)
+        tops, trousers = (generator.permutation(np.array(each)).tolist() for each in (TOPS, TROUSERS))
+        outfits = [Outfit(top, lower) for lower, top in product(trousers, tops)]
+        return outfits[:1] if self.same_colours else outfits
+
+    def _painter(self) -> _Painter:
+        texture, heads = draw_texture(np.random.default_rng(self.seed)), Heads()
+        clothes, focus = dict[int, Cloth](), Focus()
 
         def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
             nonlocal clothes
@@ -87,7 +93,7 @@ class StandIn:
 class Skeleton(StandIn):
     """Thin lines through joints and fingers in place of figures. They hide build as well."""
 
-    def _painter(self, generator: np.random.Generator) -> _Painter:
+    def _painter(self) -> _Painter:
         def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
             for person, outfit in people:
                 draw_skeleton(picture, len(picture) / len(hidden), person, outfit.top)

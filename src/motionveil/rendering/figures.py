@@ -37,12 +37,30 @@ from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth
 from .heads import SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
-from .outfits import Outfit
 
+# Colours are muted, as networks take bright figures for toys.
+TOPS = (
+    (84, 116, 160),
+    (160, 88, 80),
+    (98, 128, 104),
+    (186, 162, 112),
+    (126, 106, 142),
+    (92, 136, 144),
+    (168, 170, 178),
+)
+TROUSERS = ((62, 76, 104), (62, 62, 68), (72, 82, 96))
 _SHOES = (48, 44, 44)
 _HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
+_FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
+
+
+class Outfit(NamedTuple):
+    """The colours of a figure's clothes."""
+
+    top: Colour
+    trousers: Colour
 
 
 class _Side(NamedTuple):
@@ -119,6 +137,7 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     arm = [at[SHOULDER // 2], at[ELBOW // 2], wrist, (at[PINKY // 2] + at[INDEX // 2]) / 2]
     # Arms fade, so that none appears at once.
     opacity = float(any(seen)) if has_hand else min(max(4 * (seen[WRIST // 2] - VISIBLE + 0.1), 0.0), 1.0)
+    opacity *= abs(wrist - arm[1]) < _FOREARM * reach_of(keypoints)  # or else the hand is somebody else's
     count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
     return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, [at[each // 2] for each in joints], count)
 

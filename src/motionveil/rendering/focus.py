@@ -90,7 +90,8 @@ class Focus:
 
         hidden: the covered cells. flow: to the previous frame; None if a shot begins. time: in seconds.
         """
-        present, seconds, last = {each.person.number: each for each in figures}, abs(time - self._time), self._shown
+        present, last = {each.person.number: each for each in figures}, self._shown
+        seconds = abs(time - self._time) or np.inf  # a dissolve must end even if the clock stands still
         self._shown, self._time = {}, time
         room = cache(partial(_room, hidden))
         for number in [*(each for each in last if each not in present), *present]:

@@ -347,7 +347,7 @@ def decoded(index: int, data: bytes) -> Keyframe:
         floats: dict[str, Any] = {
             name: arrays[f"{name} {number}"].reshape(_ARRAYS[name]).astype(np.float32) for name in names
         }
-        if not 0 <= record.get("vagueness", 0) <= 1:
-            raise ValueError
         detections.append(Detection(cells=cells, **floats, **record))
+        if not 0 <= detections[-1].vagueness <= 1:
+            raise ValueError
     return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading))
