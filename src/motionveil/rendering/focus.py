@@ -73,7 +73,7 @@ def _kind(figure: Figure | None) -> tuple[bool, ...]:
         return ()
     keypoints = figure.person.keypoints
     seen = np.zeros(len(KEYPOINTS), bool) if keypoints is None else keypoints[:, 2] >= VISIBLE
-    return figure.person.head is not None, seen[BODY].any(), seen[KNEE : KNEE + 2].any(), seen.any()
+    return figure.person.head is not None, *(bool(each.any()) for each in (seen[BODY], seen[KNEE : KNEE + 2], seen))
 
 
 class Focus:
@@ -109,8 +109,8 @@ class Focus:
 
 def _room(hidden: Mask) -> Float32Array:
     """The opacity that hazes may have: it falls to 0 at the edge of the cover."""
-    shape = [max(1, round(_SCALE * each)) for each in hidden.shape]
-    return imaging.resize_map(imaging.distance_transform(hidden).clip(0, _RIM) / _RIM, shape)
+    shape = tuple(max(1, round(_SCALE * each)) for each in hidden.shape)
+    return imaging.resize_map(imaging.distance_transform(hidden).clip(0, _RIM) / np.float32(_RIM), shape)
 
 
 def _draw(
