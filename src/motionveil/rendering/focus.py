@@ -110,7 +110,7 @@ class Focus:
 def _room(hidden: Mask) -> Float32Array:
     """The opacity that hazes may have: it falls to 0 at the edge of the cover."""
     shape = tuple(max(1, round(_SCALE * each)) for each in hidden.shape)
-    return imaging.resize_map(imaging.distance_transform(hidden).clip(0, _RIM) / np.float32(_RIM), shape)
+    return imaging.resize_map(np.asarray(imaging.distance_transform(hidden).clip(0, _RIM) / _RIM, np.float32), shape)
 
 
 def _draw(
