@@ -7,7 +7,9 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from motionveil.analysis.plausibility import plausible
+from motionveil.analysis.merging import separated
+from motionveil.analysis.plausibility import plausible, with_heads_apart
+from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
 from motionveil.scene.scene import HEAD, Detection
 
@@ -57,6 +59,15 @@ def test_a_dark_patch_is_a_head_only_on_top_of_a_body(row: int, is_head: bool) -
     assert (last_of(with_hair(row)).head is not None) == is_head
 
 
-def test_a_head_moves_only_with_its_body() -> None:
-    assert last_of(with_hair(0), with_hair(0, 40)).head is None
-    assert last_of(with_hair(0), replace(with_hair(0), left=80)).head is not None
+@pytest.mark.parametrize(("head_y", "heads"), [(16, [False, True]), (40, [True, True])])
+def test_a_guessed_head_gives_way_to_a_confirmed_one(head_y: float, heads: list[bool]) -> None:
+    people = [replace(standing(head_y=head_y, eyes=-1), keypoints=None, number=2), replace(standing(), number=1)]
+    assert [each.head is not None for each in with_heads_apart(people)] == heads
+
+
+def test_nobody_is_divided_from_their_own_head() -> None:
+    body = standing()
+    behind = Detection(body.left, body.top, body.cells[:25], 0.9, track=2)
+    first, second = keyframes_of([replace(body, top=body.top + 25, cells=body.cells[25:]), body])
+    *_, last = separated([replace(first, detections=(*first.detections, behind)), second], Tuning())
+    assert last.detections == (body,)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 
 from motionveil.rendering.background import CleanPlate, future_plates
 from motionveil.scene.scene import Detection, Keyframe
@@ -29,3 +30,23 @@ def test_a_passing_car_does_not_stay_in_the_plate() -> None:
     plate(street, nothing, None, None, nothing)
     plate(with_car, nothing, passing, None, nothing)
     assert np.abs(plate(street, hidden, still, None, nothing).astype(int) - 100).max() <= 2
+
+
+@pytest.mark.parametrize(("frames", "expected"), [(5, 100), (80, 220)])
+def test_a_missed_limb_does_not_stay_in_the_plate_but_a_lasting_change_does(frames: int, expected: int) -> None:
+    wall, nothing, plate = np.full((160, 160, 3), 100, np.uint8), np.zeros((160, 160), bool), CleanPlate()
+    changed, hidden, still = wall.copy(), nothing.copy(), np.zeros((80, 80, 2), np.float32)
+    changed[70:90, 70:90], hidden[50:110, 50:110] = 220, True
+    for image in [wall] * 30 + [changed] * frames:
+        plate(image, nothing, still, None, nothing)
+    assert np.abs(plate(wall, hidden, still, None, nothing)[70:90, 70:90].astype(int) - expected).max() <= 2
+
+
+def test_the_filling_of_a_crowded_frame_changes_slowly_except_at_a_cut() -> None:
+    hidden, nothing, plate = np.ones((160, 160), bool), np.zeros((160, 160), bool), CleanPlate()
+    hidden[:20, :20], still = False, np.zeros((80, 80, 2), np.float32)
+    first, second, third = (
+        int(plate(np.full((160, 160, 3), level, np.uint8), hidden, flow, None, nothing)[100, 100, 0])
+        for level, flow in ((50, None), (200, still), (200, None))
+    )
+    assert first < second < first + (third - first) / 5

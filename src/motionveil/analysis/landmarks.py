@@ -427,7 +427,9 @@ def with_head(person: Detection) -> Detection:
     body = _points(person.silhouette & ~is_head, person)[::4] - centre
     down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
     of_hair = float((person.cells[numbers == number] == HEAD[0]).mean())
-    return replace(person, head=np.array([*centre, radius, *down, 0, 0, 4 * of_hair - 2.8, -1, 0], np.float32))
+    # A large face that looks at the camera would have been found.
+    depth = max(4 * of_hair - 2.8, 1.0 if radius > _FACE_SIZE else -np.inf)
+    return replace(person, head=np.array([*centre, radius, *down, 0, 0, depth, -1, 0], np.float32))
 
 
 def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:

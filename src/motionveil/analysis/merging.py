@@ -45,7 +45,11 @@ def _divided(
         return {}
     # The host keeps these cells as fringe, so that doubt about their owner means covered.
     pair = replace(piece, track=lost.track), replace(host, cells=np.where(is_theirs, np.uint8(FRINGE), host.cells))
-    return {each.track: _with_landmarks(each, host, mask) for each, mask in zip(pair, (is_theirs, rest), strict=True)}
+    people = [_with_landmarks(each, host, mask) for each, mask in zip(pair, (is_theirs, rest), strict=True)]
+    # Nobody is divided from their own head.
+    if host.has_joints and host.head is not None and any(each.has_joints and each.head is None for each in people):
+        return {}
+    return {each.track: each for each in people}
 
 
 def _with_landmarks(person: Detection, host: Detection, mask: Mask) -> Detection:

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from .._core.types import Float32Array
 from ..scene.keypoints import BODY, SHOULDER, Head
-from ..scene.motion import displacements, shift_of
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values
 from .landmarks import with_head
 
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
-_WIDEST = 2.3  # width of a head with its hair, in its radii
+_CROWN = 1.6  # width of the top of a head, in its radii
 _SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to the root of their area
 _ON_PARTS = 0.3  # least share of a head that lies on the parts of one
 _ENCLOSED = 0.6  # largest share of a ring around a head that lies on its silhouette
@@ -23,13 +22,15 @@ _ABOVE = 0.2  # largest share of that silhouette above its crown
 
 def plausible(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Yield keyframes in which people have a head if their parts show one, and no impossible landmarks."""
-    before: dict[int, Detection] = {}
     for keyframe in keyframes:
-        people = [_in_one_piece(_within_frame(with_outstanding_head(with_head(each)))) for each in keyframe.detections]
-        flow = None if keyframe.flows is None else displacements(keyframe.flows)[0][-1]
-        steady = (_without_jump(each, before.get(each.track), flow, keyframe.grid) for each in people)
-        yield replace(keyframe, detections=tuple(steady))
-        before = {each.track: each for each in people}
+        people = (_in_one_piece(within_frame(with_outstanding_head(with_head(each)))) for each in keyframe.detections)
+        yield replace(keyframe, detections=tuple(people))
+
+
+def share_under(head: Head, person: Detection, parts: Iterable[int] = range(1, FRINGE)) -> float:
+    """The share of the middle of a head that lies on these parts of somebody."""
+    x, y, reach = round(head.x), round(head.y), round(0.7 * head.radius)
+    return float(has_values(person.within((x - reach, y - reach, x + reach + 1, y + reach + 1)), parts).mean())
 
 
 def has_face(person: Detection) -> bool:
@@ -42,15 +43,16 @@ def without_joints(person: Detection) -> Detection:
     hands = np.array(person.keypoints)
     hands[BODY] = 0
     person = replace(person, keypoints=hands if hands.any() else None)
-    return person if has_face(person) else with_head(replace(person, head=None))
+    return person if has_face(person) else within_frame(with_outstanding_head(with_head(replace(person, head=None))))
 
 
-def _within_frame(person: Detection) -> Detection:
-    """Networks put a small head on a trunk that the top of the frame cuts through. The cut is too wide for it."""
+def within_frame(person: Detection) -> Detection:
+    """Networks put a small head on a trunk that the top of the frame cuts through. The cut is too wide for a crown."""
     if person.head is None or has_face(person) or person.top > 0:
         return person
-    head, width = Head(*person.head), person.silhouette[-person.top : 2 - person.top].any(0).sum()
-    if head.radius > _SMALL * np.sqrt(person.silhouette.sum()) or not head.y < _WIDEST * head.radius < width:
+    head, width = Head(*person.head), person.silhouette[-person.top : 3 - person.top].any(0).sum()
+    is_small = head.radius < _SMALL * np.sqrt(person.silhouette.sum())
+    if not (is_small and head.y < _NECK * head.radius and width > _CROWN * head.radius):
         return person
     return replace(without_joints(person) if person.has_joints else person, head=None)
 
@@ -77,12 +79,14 @@ def _in_one_piece(person: Detection) -> Detection:
     return without_joints(person) if np.linalg.norm(neck) > _NECK * Head(*person.head).radius else person
 
 
-def _without_jump(
-    person: Detection, last: Detection | None, flow: Float32Array | None, grid: tuple[int, int]
-) -> Detection:
-    """A head that only the parts show counts if it is where it just was, or has moved with its body."""
-    if person.head is None or Head(*person.head).eyes >= 0 or last is None or last.head is None or flow is None:
-        return person
-    shifts = np.array([(0, 0), shift_of(person, flow, grid), np.subtract(last.box, person.box).reshape(2, 2).mean(0)])
-    distance = np.linalg.norm(person.head[:2] + shifts - last.head[:2], axis=1).min()
-    return person if distance < Head(*person.head).radius + 2 else replace(person, head=None)
+def with_heads_apart(people: Sequence[Detection]) -> tuple[Detection, ...]:
+    """Two heads are not in one place. One that neither a face nor joints confirm gives way to a likelier one."""
+    heads, doubles = list[Float32Array](), set[Detection]()
+    for each in sorted(people, key=lambda each: (has_face(each), each.has_joints, each.score), reverse=True):
+        if (head := each.head) is not None and each.number:
+            is_taken = any(np.linalg.norm(head[:2] - other[:2]) < 0.6 * (head[2] + other[2]) for other in heads)
+            if is_taken and not (has_face(each) or each.has_joints):
+                doubles.add(each)
+            else:
+                heads.append(head)
+    return tuple(replace(each, head=None) if each in doubles else each for each in people)

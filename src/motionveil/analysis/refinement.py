@@ -279,7 +279,9 @@ def _followed(
     if not (is_there or is_brief or (gap and is_behind) or abs(keyframe.time - now.time) <= tuning.hold):
         return None
     # What is uncertain is covered, but no figure is made up for it.
-    is_evident = not is_behind and (is_brief or (is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2))
+    is_still = is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2
+    may_have_left = last.seen.left <= 0 or last.seen.box[2] >= keyframe.grid[1]
+    is_evident = not is_behind and (is_brief or (is_still and not may_have_left))
     is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
     assumed = place if is_evident else place.as_fringe()
     if gap is not None:  # flow lags behind those who are small and fast

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
@@ -12,7 +11,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
-from ..scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, SHOULDER, Head, reach_of, size_of_hand
+from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import displacements, grown, moved
 from ..scene.scene import (
     FRINGE,
@@ -21,15 +20,15 @@ from ..scene.scene import (
     Detection,
     Keyframe,
     cropped,
-    has_values,
-    joined_spans,
     shared_cells,
     slices,
     united,
     whole,
 )
 from .bodies import GROWTH
-from .plausibility import has_face, plausible, with_outstanding_head, without_joints
+from .context import with_context
+from .persistence import persistent
+from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import Tuning
 
 _HAND_AREA = 4.0  # of a hand with its forearm, at most, in squares of the length of its palm
@@ -37,6 +36,7 @@ _REACH = 2.1  # keyframes before and after, at their usual distance
 _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are averaged out
 _SHRUNK = 1.5  # factor by which the area of somebody must be larger before and after, for parts to be missing
 _JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, from which it is vague, and wholly so
+_VAGUE_SECONDS = 1.05  # before and after, over which that mean is taken
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
@@ -45,29 +45,11 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
     seconds = _REACH * tuning.keyframe_seconds
     keyframes = plausible(keyframes)
-    if is_live:  # the other steps would take two more seconds
-        return starmap(_smoothed, _with_context(keyframes, seconds))
-    keyframes = (_lasting(*each, tuning) for each in _with_context(keyframes, 1.5 * tuning.lasting_seconds))
-    keyframes = _with_jumps(starmap(_smoothed, _with_context(keyframes, seconds)))
-    return starmap(_with_vagueness, _with_context(keyframes, 1.5 * tuning.lasting_seconds))
-
-
-def _with_context(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[tuple[Keyframe, list[Keyframe]]]:
-    """Yield each keyframe with all that are within this time of it."""
-    window, done = deque[Keyframe](), 0
-
-    def around(keyframe: Keyframe) -> tuple[Keyframe, list[Keyframe]]:
-        return keyframe, [each for each in window if abs(each.time - keyframe.time) <= seconds]
-
-    for keyframe in keyframes:
-        window.append(keyframe)
-        while keyframe.time - window[done].time > seconds or len(window) - done > 50:
-            yield around(window[done])
-            done += 1
-            while done and not (0 <= window[done].time - window[0].time <= seconds and done <= 50):
-                window.popleft()
-                done -= 1
-    yield from map(around, [*window][done:])
+    if is_live:  # the other steps would take five more seconds
+        return starmap(_smoothed, with_context(keyframes, seconds))
+    keyframes = persistent(keyframes, tuning)
+    keyframes = _with_jumps(starmap(_smoothed, with_context(keyframes, seconds)))
+    return starmap(_with_vagueness, with_context(keyframes, _VAGUE_SECONDS))
 
 
 def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:
@@ -109,54 +91,10 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     return replace(keyframe, detections=tuple(detections))
 
 
-def _lasting(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Keyframe:
-    """Drop joints and heads that are found only now and then: where networks are unsure, they make them up."""
-    detections = []
-    for person in keyframe.detections:
-        track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
-        joints = [(time, each.has_joints) for time, each in track]
-        if person.has_joints and (not _lasts(joints, tuning) or _is_flipped(person, track, tuning)):
-            person = without_joints(person)
-        heads = [(time, each.head is not None) for time, each in track]
-        if person.head is not None and not has_face(person) and not _lasts(heads, tuning):
-            person = replace(person, head=None)
-        detections.append(_with_lasting_face(person, track))
-    return replace(keyframe, detections=tuple(detections))
-
-
-def _with_lasting_face(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
-    """A head keeps its face while it stays where it has one before and after."""
-    if person.head is None or Head(*person.head).eyes >= 0:
-        return person
-    faces = [(time, each.head) for time, each in track if each.head is not None and Head(*each.head).eyes >= 0]
-    head = _at_present(faces, 0)
-    return replace(person, head=head) if head is not None and _is_at(person.head, head) else person
-
-
-def _is_flipped(person: Detection, track: Sequence[tuple[float, Detection]], tuning: Tuning) -> bool:
-    """Whether somebody's trunk points the other way just before and just after. Nobody turns over for an instant."""
-
-    def trunk(each: Detection) -> Float32Array:
-        points = np.array(each.keypoints)[:, :2]
-        return np.asarray(points[HIP : HIP + 2].sum(0) - points[SHOULDER : SHOULDER + 2].sum(0))
-
-    near = _nearest([each for each in track if each[1].has_joints and abs(each[0]) <= _REACH * tuning.keyframe_seconds])
-    return bool(near) and all(trunk(person) @ trunk(each) < 0 for each in near)
-
-
 def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:
     """The last detection before now and the first after; none unless there are both."""
     before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
     return [before[-1], after[0]] if before and after else []
-
-
-def _lasts(track: Sequence[tuple[float, bool]], tuning: Tuning) -> bool:
-    """Whether what is found now is found in most keyframes for a while. track: their times, and if it is found."""
-    spans = joined_spans(((time, time) for time, is_found in track if is_found), _REACH * tuning.keyframe_seconds)
-    start, end = min(spans, key=lambda span: max(span[0], -span[1]), default=(0.0, 0.0))
-    during = [is_found for time, is_found in track if start <= time <= end]
-    least = min(tuning.lasting_seconds, (track[-1][0] - track[0][0]) / 2) if track else 0.0
-    return end - start >= least and 2 * sum(during) >= len(during)
 
 
 def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
@@ -167,6 +105,11 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
         person = _with_whole_cover(_with_steady_shape(person, track, is_still), track)
+        if all(
+            each.track == person.track or not each.number or not shared_cells(each, person)
+            for each in keyframe.detections
+        ):
+            person = _with_whole_body(person, track)
         if (head := _steady_head(track)) is not None:
             is_borne_out = person.has_joints and person.is_recognised
             is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
@@ -175,7 +118,9 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             track = [(time, each if time else replace(each, head=head)) for time, each in track]
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         detections.append(person if is_bare else _with_neighbours(person, track))
-    return replace(keyframe, detections=tuple(_with_own_head(each, steady, keyframe.grid) for each in detections))
+    return replace(
+        keyframe, detections=with_heads_apart([_with_own_head(each, steady, keyframe.grid) for each in detections])
+    )
 
 
 def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection]], is_still: Mask) -> Detection:
@@ -200,6 +145,16 @@ def _with_whole_cover(person: Detection, track: Sequence[tuple[float, Detection]
     larger = [(time, each) for time, each in track if not each.is_assumed and np.count_nonzero(each.cells) > least]
     more = (replace(each.as_fringe(), score=0) for each in _nearest(larger) if not person.is_assumed)
     return reduce(united, more, person)
+
+
+def _with_whole_body(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
+    """If joints confirm a much larger body before and after, its silhouette is drawn, as far as it is covered now."""
+    least = _SHRUNK * np.count_nonzero(person.silhouette)
+    larger = [(time, each) for time, each in track if each.has_joints and np.count_nonzero(each.silhouette) > least]
+    if person.is_assumed or not _nearest(larger):
+        return person
+    _, nearest = min(larger, key=lambda each: abs(each[0]))
+    return united(person, replace(person, cells=nearest.within(person.box) * (person.cells > 0)))
 
 
 def _is_at(head: Float32Array, other: Float32Array) -> bool:
@@ -235,9 +190,11 @@ def _outlines(heads: Iterable[Head], grid: tuple[int, int]) -> Mask:
 
 def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    known = [(time, each.keypoints) for time, each in track if each.keypoints is not None]
+    _, nearest = min(known, key=lambda each: (not each[1][BODY].any(), abs(each[0])), default=(0, keypoints))
+    known = [(time, with_sides_of(values, nearest)) for time, values in known]
     for group in (BODY, *HANDS):
-        known = [(time, each.keypoints[group]) for time, each in track if each.keypoints is not None]
-        samples = [(time, values) for time, values in known if values.any()]
+        samples = [(time, values[group]) for time, values in known if values[group].any()]
         if group == BODY and samples:  # nobody changes their size within a second
             sizes = np.log([reach_of(values) for _, values in samples])
             samples = [*compress(samples, abs(sizes - np.median(sizes)) < np.log(GROWTH))]
@@ -251,13 +208,9 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         expression = head[0, -2:]
         head = _steadied(head, samples, 0.25 * float(head[0, 2]))[0]
         head[2], head[-2:] = np.median([values[0, 2] for _, values in samples]), expression
-        head = head if _is_attached(Head(*head.tolist()), person) else None
-    return with_outstanding_head(replace(person, keypoints=keypoints if keypoints.any() else None, head=head))
-
-
-def _is_attached(head: Head, person: Detection) -> bool:
-    x, y, reach = round(head.x), round(head.y), round(1.5 * head.radius) + 1
-    return bool(has_values(person.within((x - reach, y - reach, x + reach, y + reach)), range(1, FRINGE)).any())
+        is_bridged = all(time for time, _ in samples)
+        head = head if not is_bridged or share_under(Head(*head.tolist()), person, range(1, FRINGE + 1)) > 0.4 else None
+    return replace(person, keypoints=keypoints if keypoints.any() else None, head=head)
 
 
 def _at_present(samples: Sequence[Sample], count: int) -> Float32Array | None:

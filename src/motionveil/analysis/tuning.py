@@ -30,7 +30,7 @@ class Tuning:
 
     # Refinement
     convincing: float = 0.5  # best score from which a track is a person
-    lasting_seconds: float = 0.7  # for which joints and heads must be found, to be drawn
+    lasting_seconds: float = 0.5  # for which joints and heads must be borne out, to be drawn
     join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
     join_distance: float = 1.0  # between them, in their heights
     same_colours: float = 0.85  # similarity of two pieces of one track

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import product
 
 import cv2
 import numpy as np
@@ -69,7 +68,7 @@ class StandIn:
     def _outfits(self) -> list[Outfit]:
         generator = np.random.default_rng(self.seed)
         tops, trousers = (generator.permutation(np.array(each)).tolist() for each in (TOPS, TROUSERS))
-        outfits = [Outfit(top, lower) for lower, top in product(trousers, tops)]
+        outfits = [*map(Outfit, tops * len(trousers), trousers * len(tops))]
         return outfits[:1] if self.same_colours else outfits
 
     def _painter(self) -> _Painter:

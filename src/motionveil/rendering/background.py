@@ -16,8 +16,13 @@ from .cover import cells_of
 
 _SIDE = 720  # the largest short side of a plate, in pixels
 _GREY = 115.0  # of frames that are covered completely
-_SAME, _OTHER = 8.0, 20.0  # differences around the cover up to which a plate is trusted, and from which it is not
+_SAME, _OTHER = 14.0, 30.0  # differences around the cover up to which a plate is trusted, and from which it is not
 _STILL = 0.005  # largest motion of the background per frame, relative to the short side
+_CHANGED, _SQUARE = 25, 4  # difference from which a square of so many pixels shows something else
+_MEMORY, _TRUSTED = 25, 5  # in frames: the largest lead of a plate over other views, and its lead at first
+_PARALLAX = 0.05  # motion of the camera over which a view loses its lead, relative to the short side
+# If this share of a frame is covered, its filling depends on a few pixels, and flickers unless it changes slowly.
+_CROWDED, _INERTIA = 0.4, 0.9
 _AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
 
 
@@ -46,7 +51,7 @@ def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
     return cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate)
 
 
-def _warped(plate: UInt8Array, matrix: Float32Array) -> UInt8Array:
+def _warped(plate: imaging.Map, matrix: Float32Array) -> imaging.Map:
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return cv2.warpAffine(plate, matrix[:2], plate.shape[1::-1], flags=flags)
 
@@ -93,14 +98,20 @@ def _agree(plate: UInt8Array, other: UInt8Array) -> Mask:
     size = max(1, len(plate) // 16), max(1, plate.shape[1] // 16)
     one, two = (imaging.resize_image(each, size).astype(np.float32) for each in (plate, other))
     around = inpainted(one - two, np.minimum(one, two)[..., 3] > 254, 0.0)
-    return np.asarray(imaging.resize_map(np.abs(around[..., :3]).max(2), plate.shape) < (_SAME + _OTHER) / 2)
+    return np.asarray(imaging.resize_map(np.abs(around[..., :3]).max(2), plate.shape) < _SAME)
 
 
 class CleanPlate:
-    """The background of one video, as it was last seen. Call it once per frame."""
+    """The background of one video, as it was mostly seen. Call it once per frame.
+
+    What was seen last before a place was covered is often a shadow, or a limb that the cover missed. So each place has
+    a majority vote over time (Boyer and Moore, 1991).
+    """
 
     def __init__(self) -> None:
         self._plate: UInt8Array | None = None
+        self._last: tuple[UInt8Array, Mask] | None = None  # the last result, and what was filled in it
+        self._leads = np.zeros((1, 1), np.float32)  # by square, in frames
 
     def __call__(
         self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, forget: Mask
@@ -113,15 +124,45 @@ class CleanPlate:
         plate, size, unseen = self._plate, (image.shape[0], image.shape[1]), hidden
         if plate is None or flow is None:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
+            self._last = None
+            self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
         else:
             if (motion := _camera_flow(flow, hidden)) is not None:
                 plate, flow = _warped(plate, _matrix(motion, size)), flow - motion
+                self._leads = _warped(self._leads, _matrix(motion, self._leads.shape))
+                if self._last:
+                    cells = _warped(self._last[1] * np.uint8(255), _matrix(motion, hidden.shape)) == 255
+                    self._last = _warped(self._last[0], _matrix(motion, size)), cells
+                self._leads *= np.exp(-np.abs(motion).max() / min(motion.shape[:2]) / _PARALLAX)
             unseen = hidden | _moving(flow, hidden.shape)  # what passes by is no background
         if forget.any():
             plate[imaging.resize_map(imaging.dilate(forget, 4).view(np.uint8), size) > 0] = 0
         filled = fill(image, hidden, plate) if hidden.any() else image.copy()
-        self._plate = _seen(image, unseen, plate)
+        self._plate = _seen(image, unseen | self._outvoted(filled, unseen, plate), plate)
+        if self._last:
+            _steady(filled, self._last[0], hidden & self._last[1] & ~forget)
+        self._last = (filled.copy(), hidden) if hidden.mean() > _CROWDED else None
         return filled
+
+    def _outvoted(self, image: UInt8Array, unseen: Mask, plate: UInt8Array) -> Mask:
+        """Count the vote of an image. Returns the cells in which the plate differs from it, and still leads."""
+        now, then = (cv2.resize(each, self._leads.shape[::-1]) for each in (image, plate))
+        # An edge that has shifted a little is no change.
+        colours, around = cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), np.ones((5, 5), np.uint8)
+        excess = cv2.absdiff(now, cv2.min(cv2.max(now, cv2.erode(colours, around)), cv2.dilate(colours, around)))
+        differs = reduce(cv2.max, cv2.split(excess)) > _CHANGED
+        votes = np.where(differs, np.float32(-1), np.float32(1)) * imaging.resize_map(
+            (~unseen).view(np.uint8), now.shape
+        )
+        self._leads = (self._leads + votes).clip(0, _MEMORY) * (then[..., 3] == 255)
+        return imaging.resize_map(imaging.dilate(differs & (self._leads > 0), 2).view(np.uint8), unseen.shape) > 0
+
+
+def _steady(filled: UInt8Array, last: UInt8Array, hidden: Mask) -> None:
+    """Mix the last filling into this one, deep inside the cells that were filled in both."""
+    depth = imaging.distance_transform(hidden[::4, ::4]).clip(1, 5) - 1
+    share = imaging.resize_map(depth * np.float32(_INERTIA / 4), filled.shape)
+    cv2.blendLinear(last, filled, share, 1 - share, filled)
 
 
 def _moving(flow: Float32Array, grid: tuple[int, ...]) -> Mask:

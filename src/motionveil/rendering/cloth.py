@@ -25,9 +25,9 @@ def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
         values = np.fft.ifft2(np.fft.fft2(generator.standard_normal(x.shape)) * spectrum).real
         return np.tile(np.asarray(values / values.std(), np.float32), (3, 3))
 
-    folds = abs(noise(0.2, 1.1, 0.15)) + 0.45 * abs(noise(0.7, 0.22, -0.4)) + 0.15 * abs(noise(0.07, 0.3, -0.3))
+    folds = abs(noise(0.2, 1.1, 0.15)) + 0.25 * abs(noise(0.9, 0.35, -1.0)) + 0.15 * abs(noise(0.07, 0.3, -0.3))
     dx, dy = slopes(0.012 * _SIDE * folds)
-    light = lit(-dx, -dy, 1.0) + 0.05 * noise(0.025, 0.025)
+    light = lit(-dx, -dy, 1.0) + 0.035 * noise(0.025, 0.025)
     levels = [cv2.convertScaleAbs(light, alpha=128 / float(light.mean()))]
     for _ in range(3):
         levels.append(cv2.pyrDown(levels[-1]))

@@ -10,10 +10,26 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.keypoints import ELBOW, FINGERS, HANDS, INDEX, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
+from ..scene.keypoints import (
+    ANKLE,
+    ELBOW,
+    FAINT,
+    FINGERS,
+    HANDS,
+    INDEX,
+    KNEE,
+    SHOULDER,
+    TOE,
+    VISIBLE,
+    WRIST,
+    Head,
+    reach_of,
+    size_of_hand,
+)
 from ..scene.motion import grown
 from ..scene.scene import HEAD, PERSON, Detection, has_values, slices
 
+_COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -36,7 +52,7 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
 
 
 def cover_landmarks(covered: Mask, person: Silhouette) -> None:
-    """Add to a mask (rows, columns) the head, arms and fingers of somebody, which their silhouette may lack."""
+    """Add to a mask (rows, columns) the head, limbs and fingers of somebody, which their silhouette may lack."""
 
     def stroke(points: Float32Array, radius: float) -> None:
         line = np.rint(points[:, :2]).astype(np.int32)
@@ -48,9 +64,11 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
     for side in (0, 1) if person.keypoints is not None else ():
         assert person.keypoints is not None
         arm, hand = person.keypoints[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)], person.keypoints[HANDS[side]]
-        if arm[2, 2] >= VISIBLE:
+        if arm[2, 2] >= _COVERED:
             stroke(arm, 0.18 * reach_of(person.keypoints))
-        for finger in FINGERS if hand[0, 2] >= VISIBLE else ():
+        if (leg := person.keypoints[np.add([KNEE, ANKLE, TOE], side)])[:2, 2].min() >= VISIBLE:
+            stroke(leg, 0.18 * reach_of(person.keypoints))
+        for finger in FINGERS if hand[0, 2] >= _COVERED else ():
             stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
 
 

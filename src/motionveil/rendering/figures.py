@@ -35,22 +35,27 @@ from ..scene.keypoints import (
 )
 from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth
-from .heads import SKIN, Heads
+from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
 
 # Colours are muted, as networks take bright figures for toys.
 TOPS = (
-    (84, 116, 160),
-    (160, 88, 80),
-    (98, 128, 104),
-    (186, 162, 112),
-    (126, 106, 142),
-    (92, 136, 144),
-    (168, 170, 178),
+    (84, 124, 184),
+    (176, 84, 76),
+    (140, 176, 144),
+    (206, 176, 112),
+    (142, 114, 166),
+    (84, 158, 170),
+    (156, 162, 176),
+    (206, 132, 72),
+    (132, 168, 208),
+    (186, 116, 146),
+    (172, 172, 92),
 )
-TROUSERS = ((62, 76, 104), (62, 62, 68), (72, 82, 96))
+TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
-_HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
+_HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
+_MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
@@ -112,6 +117,9 @@ def layers_of(
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
     head = None if person.head is None else Head(*person.head.tolist())
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others)
+    # Vague shapes often change their owner. Muted colours keep that calm.
+    muted = _MUTED * person.vagueness * min(1.0, max(person.shares.shape) / min(person.grid) * 2) ** 2
+    outfit = outfit._replace(top=[each + muted * (120 - each) for each in outfit.top])
     yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)
     if head is not None:
         yield heads.layer(head, scale)
@@ -188,12 +196,22 @@ def _body(
     if pose.head is not None:
         centre, down = complex(*pose.head[:2]), direction(complex(*pose.head[3:5])) * pose.head.radius
         above = np.zeros_like(whole)
-        window.fill(above, centre + down * np.array([1.2 - 2.6j, 1.2 + 2.6j, -3 + 2j, -3 - 2j]), 255)
-        shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
+        is_portrait = not pose.sides and pose.head.down_y > 0.9 and pose.head.radius * window.scale > 0.15 * size
+        for side in (1j, -1j):  # what remains of hair and hoods slopes like shoulders
+            window.fill(above, centre + down * np.array([1.1, 1.2 + side, 4.5 + 8 * side, -6 + 8 * side, -6]), 255)
+        if pose.sides:  # the parts take raised arms for hair
+            window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
+        shape = cv2.subtract(shape, cv2.min(part([*HEAD, *[_TORSO] * is_portrait]), above))
+        if is_portrait:  # nothing of a body is thinner than a wrist
+            disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (min(int(0.6 * abs(down) * window.scale), 24) | 1,) * 2)
+            shape = cv2.morphologyEx(shape, cv2.MORPH_OPEN, disc)
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         _add_trousers(colours, part([_LEG]), whole, outfit, window)
     if pose.sides:
-        shape = _fitted(shape, part([_LEG] * (min(side.seen for side in pose.sides) < 3)), pose, window)
+        # Limbs without joints stay as the silhouette has them.
+        unseen = [_LEG] * any(side.seen < 3 for side in pose.sides)
+        unseen += [_ARM, _HAND] * any(not side.opacity for side in pose.sides)
+        shape = _fitted(shape, cv2.dilate(part(unseen), np.ones((int(0.15 * size) | 1,) * 2, np.uint8)), pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
@@ -203,8 +221,11 @@ def _body(
             Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
         )
         shape = cv2.subtract(shape, cv2.min(window.mask(fingers), skin))
-    sigma = max(0.6, (0.012 if pose.sides else 0.025) * size)
-    shape = _without_crumbs(blurred(shape, sigma), 0.04 * size**2)
+    if pose.head is None and not hands and person.box[1] > 0:
+        hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
+        colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
+    sigma = max(0.6, (0.014 if pose.sides else 0.025) * size)
+    shape = _without_crumbs(blurred(_without_holes(shape, 0.02 * size**2), sigma), 0.05 * size**2)
     if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     light = _light(shape, pose, window)
@@ -239,12 +260,13 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     strokes = [stroke([one.arm[0], 1.1 * neck - 0.1 * hips, two.arm[0]], [0.22] * 3)]
     strokes.append(stroke([0.8 * neck + 0.2 * hips, hips], (0.5, 0.5)))
     if max(one.seen, two.seen) < 2:  # the hips are a guess then, and the torso may go on
-        strokes.append(stroke([hips, 3 * hips - 2 * neck], (0.9, 1.6)))
+        strokes.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
     for side in pose.sides:
         radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
         strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))
-        strokes.append(stroke(side.arm[:2], (0.26, 0.15)) if side.opacity else stroke(side.arm, [0.33] * 4))
-    envelope, arms = window.paint(kept, strokes), [each.arm for each in pose.sides if each.opacity > 0.5]
+        strokes.append(stroke(side.arm[:2], (0.26, 0.19)) if side.opacity else stroke(side.arm, [0.33] * 4))
+    arms = [each.arm for each in pose.sides if each.opacity > 0.5]
+    envelope = window.paint(kept, [*(stroke(arm[1:], (0.3, 0.35, 0.45), 0) for arm in arms), *strokes])
     # Between keyframes, the two views of a fast leg do not overlap.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
     shape = cv2.max(shape, legs * (cv2.blur(shape, (int(0.5 * pose.reach * window.scale) + 1,) * 2) > 20))
@@ -279,6 +301,13 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
         add([0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.opacity)
         add([shoulder, elbow], (0.2, 0.17), outfit.top)
     window.paint(colours, strokes)
+
+
+def _without_holes(shape: UInt8Array, least: float) -> UInt8Array:
+    outlines = cv2.findContours((shape > 200).view(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)[0]
+    holes = [each for each in outlines if 0 < cv2.contourArea(each, oriented=True) < least]
+    cv2.drawContours(shape, holes, -1, 255, cv2.FILLED)
+    return shape
 
 
 def _without_crumbs(shape: UInt8Array, least: float) -> UInt8Array:

@@ -11,7 +11,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.keypoints import BODY, KEYPOINTS, KNEE, VISIBLE
+from ..scene.keypoints import BODY, KEYPOINTS, KNEE, VISIBLE, Head
 from ..scene.motion import shift_of, warped
 from ..scene.scene import Detection
 from .layers import Layer, blurred, lay
@@ -19,14 +19,15 @@ from .layers import Layer, blurred, lay
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
 _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
-_SECONDS = 0.25  # over which the vaguest figures are averaged
+_SECONDS = 0.15  # over which the vaguest figures are averaged
 _DISSOLVE = 0.2  # seconds in which a figure appears, vanishes, or turns into one of another kind
+_STRIDE = 0.08  # motion of a figure that ends a dissolve early, relative to its length
 _SCALE = 0.4  # pixels per cell of blurred figures
 _RIM = 8  # cells in which they fade towards the edge of the cover
 
 
 class Figure(NamedTuple):
-    """Somebody, and the layers of their figure from back to front."""
+    """Somebody, and the layers of their figure from back to front: body, head if any, and arms."""
 
     person: Silhouette
     layers: Sequence[Layer]
@@ -63,6 +64,9 @@ class _Shown(NamedTuple):
             elif share <= 0.5:
                 earlier, share = self.figure, 1.0
         share -= seconds / _DISSOLVE
+        if share > 0 and earlier and figure and self.figure:  # motion hides the change, and would show two figures
+            step = np.abs(np.subtract(figure.person.box, self.figure.person.box)).mean()
+            share -= step / (_STRIDE * max(figure.person.shares.shape))
         haze = None if self.haze is None else warped(self.haze, flow)
         return _Shown(figure, haze, earlier.moved(flow) if earlier and share > 0 else None, max(0.0, share))
 
@@ -121,17 +125,19 @@ def _draw(
     seconds: float = 0.0,
 ) -> Float32Array | None:
     """Draw a figure. Returns its haze, if any: RGBA with premultiplied alpha, averaged with the one `seconds` ago."""
-    haze, blur = None, figure.blur
+    haze, blur, head = None, figure.blur, figure.person.head
+    # Faces and fingers stay sharp. Averaged over time, they would show twice.
+    count = 1 + (head is not None and Head(*head.tolist()).eyes < 0)
     if blur:
-        haze = _haze(figure, room().shape)
+        haze = _haze(figure._replace(layers=figure.layers[:count]), room().shape)
         # A haze that lags behind a figure that is still partly sharp would show it twice.
         memory = _SECONDS * min(figure.person.vagueness, blur / _SHARP - 1)
         if memory > 0 and last is not None:
             haze += np.float32(np.exp(-seconds / memory)) * (last - haze)
         _lay_haze(picture, haze, room())
-    for layer in figure.layers if blur < _SHARP else ():
-        opacity = (1 - blur / _SHARP) * layer.opacity
-        lay(picture, len(picture) / figure.person.grid[0], layer._replace(opacity=opacity))
+    for index, layer in enumerate(figure.layers):
+        if (opacity := (1 - (index < count) * blur / _SHARP) * layer.opacity) > 0:
+            lay(picture, len(picture) / figure.person.grid[0], layer._replace(opacity=opacity))
     return haze
 
 
@@ -144,7 +150,9 @@ def _haze(figure: Figure, shape: tuple[int, ...]) -> Float32Array:
 
 def _lay_haze(picture: UInt8Array, haze: Float32Array, room: Float32Array) -> None:
     """Draw a blurred figure (h, w, 4) into a picture (H, W, 3), as far as there is room (h, w) for it."""
-    pixels, zoom = cv2.convertScaleAbs(haze * room[..., None]), np.divide(picture.shape[:2], haze.shape[:2])
+    # Averaging calms the outline. It must not make a ghost of the figure.
+    gain = room * (2.2 - 70 / (haze[..., 3] + 1e-3)).clip(0, 255 / (haze[..., 3] + 1e-3))
+    pixels, zoom = cv2.convertScaleAbs(haze * gain[..., None]), np.divide(picture.shape[:2], haze.shape[:2])
     box = imaging.box_of(pixels[..., 3] > 1, 1)
     rows, columns = (
         slice(round((each.start or 0) * by), round(each.stop * by)) for each, by in zip(box, zoom, strict=True)

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
-from .keypoints import BODY
+from .keypoints import BODY, with_sides_of
 from .motion import displacements, grown, moved
 from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
@@ -59,13 +59,11 @@ class Subject:
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
         """Those of these parts. What only one view has loses confidence with the distance from it."""
         pairs = zip(self.views, self.weights, strict=True)
-        known = [
-            (view.keypoints, weight * view.keypoints.any(1, keepdims=True))
-            for view, weight in pairs
-            if view.keypoints is not None
-        ]
-        if not known:
+        found = [(view.keypoints, weight) for view, weight in pairs if view.keypoints is not None]
+        if not found:
             return None
+        found[1:] = [(with_sides_of(points, found[0][0]), weight) for points, weight in found[1:]]
+        known = [(points, weight * points.any(1, keepdims=True)) for points, weight in found]
         shares = np.sum([weights for _, weights in known], 0)
         keypoints = np.sum([points * weights for points, weights in known], 0) / (shares + 1e-9)
         keypoints[:, 2:3] *= shares

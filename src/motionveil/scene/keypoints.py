@@ -22,6 +22,8 @@ FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15,
 """Chains of the landmarks of a hand, from its base to each fingertip."""
 VISIBLE = 0.5
 """The confidence from which a keypoint counts as seen."""
+FAINT = 0.375
+"""The confidence of a limb that may be there. It is covered, but not drawn."""
 
 
 class Head(NamedTuple):
@@ -69,3 +71,23 @@ def size_of_hand(hand: Float32Array) -> float:
     """The length of a palm in cells, from whichever of its sides is least foreshortened. hand: (21, 2 or more)."""
     sides = (0, 5, 1.0), (0, 17, 1.15), (5, 17, 1.55), (5, 8, 1.1), (1, 4, 1.0)
     return float(max(np.linalg.norm(hand[a, :2] - hand[b, :2]) * factor for a, b, factor in sides))
+
+
+def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
+    """Keypoints (64, 4) with left and right exchanged, if they then fit others better. Networks confuse sides."""
+    mirrored = keypoints[np.r_[np.arange(BODY.stop) ^ 1, HANDS[1], HANDS[0]]]
+    if keypoints[BODY].any() and other[BODY].any():
+        offsets = [(each - other)[BODY, :2] for each in (keypoints, mirrored)]
+        straight, crossed = (float(np.abs(each - each.mean(0)).sum()) for each in offsets)
+        return mirrored if crossed < 0.5 * straight else keypoints
+
+    def nearness(points: Float32Array) -> float:
+        """Of hands to the other hands, or else to the other wrists."""
+        wrists = (
+            [each[hand.start if each[hand].any() else WRIST + side] for each in (points, other)]
+            for side, hand in enumerate(HANDS)
+        )
+        size = max(size_of_hand(each[hand]) for each in (points, other) for hand in HANDS) + 1
+        return sum(max(0.0, 3 * size - float(np.hypot(*(a - b)[:2]))) for a, b in wrists if a.any() and b.any())
+
+    return mirrored if nearness(mirrored) > nearness(keypoints) else keypoints

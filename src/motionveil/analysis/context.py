@@ -1,0 +1,31 @@
+"""A window that slides over keyframes, so that memory does not grow with the length of a video."""
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from typing import Protocol, TypeVar
+
+
+class _HasTime(Protocol):
+    @property
+    def time(self) -> float: ...
+
+
+Timed = TypeVar("Timed", bound=_HasTime)
+
+
+def with_context(keyframes: Iterable[Timed], seconds: float) -> Iterator[tuple[Timed, list[Timed]]]:
+    """Yield each keyframe with all that are within this time of it, up to 50 on each side."""
+    window, done = deque[Timed](), 0
+
+    def around(keyframe: Timed) -> tuple[Timed, list[Timed]]:
+        return keyframe, [each for each in window if abs(each.time - keyframe.time) <= seconds]
+
+    for keyframe in keyframes:
+        window.append(keyframe)
+        while keyframe.time - window[done].time > seconds or len(window) - done > 50:
+            yield around(window[done])
+            done += 1
+            while done and not (0 <= window[done].time - window[0].time <= seconds and done <= 50):
+                window.popleft()
+                done -= 1
+    yield from map(around, [*window][done:])

@@ -1,0 +1,222 @@
+"""Decides along each track when it has joints, limbs and a head. What is real persists, and moves with the body.
+
+Networks are as confident of what they make up as of what they see. But what they make up differs from one keyframe to
+the next, and explains little of the silhouette.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import product
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from .. import imaging
+from .._core.types import BODY_PARTS, Float32Array
+from ..scene.keypoints import ANKLE, BODY, ELBOW, FAINT, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head, reach_of
+from ..scene.scene import HEAD, Detection, Keyframe
+from .context import with_context
+from .plausibility import has_face, share_under, within_frame, without_joints
+from .tuning import Tuning
+
+_CONTEXT = 2.0  # seconds before and after
+_INSTANT = 0.42  # seconds
+_NOISE = 2.0  # cells by which landmarks tremble
+_SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
+_FLESH, _UNEXPLAINED = 0.6, (0.1, 0.25)  # in upper arms around bones; the same limits for the silhouette beyond that
+_HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
+_ROLL = 0.7  # least cosine of the angle between them
+_MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
+_CLEAR = 0.7  # least confidence of a limb that persists
+_TORSO = 1 + BODY_PARTS.index("torso")
+_BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
+_LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
+
+
+class _Witness(NamedTuple):
+    """Somebody in a keyframe, which stands for some seconds. evidence: from -1 against a landmark, to 1 in favour."""
+
+    time: float
+    seconds: float
+    person: Detection
+    centre: Float32Array  # of the silhouette
+    evidence: float = 0.0
+
+
+class _Weighed(NamedTuple):
+    time: float
+    keyframe: Keyframe
+    witnesses: dict[int, _Witness]  # by track
+
+
+_Weigh = Callable[[_Witness, _Witness | None, Keyframe], float]  # the evidence, given the witness before
+_Decide = Callable[[Sequence[_Witness], int, float], Detection]  # given a track, and see `holds`
+
+
+def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield keyframes without joints, limbs and heads that come and go. No mask changes."""
+    # Joints come first, as the heads of false ones must not count.
+    keyframes = _decided(_weighed(keyframes, _for_joints, tuning), _with_lasting_joints, tuning)
+    return _decided(_weighed(keyframes, _for_head, tuning), _with_lasting_head, tuning)
+
+
+def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
+    """Whether a state is on at an index, in the sequence of states that gathers the most evidence while it is on.
+
+    Each change of state has a cost. This is the max-sum algorithm for a chain with two states.
+    """
+    total = evidence[index]
+    for side in (evidence[:index], evidence[:index:-1]):
+        message = 0.0
+        for each in side:
+            message = min(max(message + each, -cost), cost)
+        total += message
+    return total > 0
+
+
+def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> Iterator[_Weighed]:
+    witnesses, time = dict[int, _Witness](), -np.inf
+    for keyframe in keyframes:
+        seconds = min(max(keyframe.time - time, 1e-3), tuning.keyframe_seconds)
+        before, witnesses, time = witnesses, {}, keyframe.time
+        for person in keyframe.detections:
+            if (moments := cv2.moments(person.silhouette.view(np.uint8)))["m00"]:
+                centre = np.array([moments["m10"], moments["m01"]]) / moments["m00"] + person.box[:2]
+                now = _Witness(time, seconds, person, centre)
+                witnesses[person.track] = now._replace(evidence=weigh(now, before.get(person.track), keyframe))
+        yield _Weighed(time, keyframe, witnesses)
+
+
+def _decided(weighed: Iterable[_Weighed], decide: _Decide, tuning: Tuning) -> Iterator[Keyframe]:
+    for (_, keyframe, witnesses), near in with_context(weighed, _CONTEXT):
+        people = {}
+        for key, now in witnesses.items():
+            track = [each.witnesses[key] for each in near if key in each.witnesses]
+            index = [each.person for each in track].index(now.person)
+            people[now.person] = decide(track, index, tuning.lasting_seconds / 2)
+        yield replace(keyframe, detections=tuple(people.get(each, each) for each in keyframe.detections))
+
+
+def _slip(points: Float32Array, last: Float32Array, shift: Float32Array, keyframe: Keyframe) -> float:
+    """The distance in cells of points (n, 2) from their last places that neither flow nor the body's shift explains."""
+    moved = points
+    for flow in () if keyframe.flows is None else keyframe.flows[::-1]:
+        scale = np.float32(keyframe.grid[0] / len(flow))
+        moved = moved + scale * imaging.sample(flow, moved[None] / scale)[0]
+    pairs = product((points, moved, points - shift), (last, last[::-1]))
+    distance = min(np.linalg.norm(one - two, axis=1).mean() for one, two in pairs)
+    return float(distance - _NOISE - 0.25 * np.linalg.norm(moved - points, axis=1).mean())
+
+
+def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:
+    if (keypoints := now.person.keypoints) is None or not now.person.has_joints:
+        return _MISSED
+    steadiness = _ALONE
+    if last and last.person.keypoints is not None and last.person.has_joints:
+        shoulders = keypoints[:ELBOW, :2], last.person.keypoints[:ELBOW, :2]
+        slip = _slip(*shoulders, now.centre - last.centre, keyframe) / reach_of(keypoints)
+        steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
+    return min(steadiness, float(np.interp(_unexplained(now.person, keypoints), _UNEXPLAINED, (1, -1))))
+
+
+def _unexplained(person: Detection, keypoints: Float32Array) -> float:
+    """The share of somebody's torso that is far from all bones."""
+    step, joints = 1 + max(person.cells.shape) // 32, keypoints[BODY, :2] @ (1, 1j)
+    cells = (np.argwhere(person.cells[::step, ::step] == _TORSO) * step + (person.top, person.left)) @ (1j, 1)
+    starts, ends = (joints.reshape(-1, 2)[each // 2] for each in np.transpose(_BONES))
+    bones = np.linspace(np.r_[starts.ravel(), starts[0].mean()], np.r_[ends.ravel(), ends[0].mean()], 6).reshape(-1, 1)
+    return float((abs(bones - cells).min(0) > _FLESH * reach_of(keypoints) + _NOISE).sum() / max(1, len(cells)))
+
+
+def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    if not (person := track[index].person).has_joints:
+        return _with_lasting_hands(person, track, index, cost)
+    is_outlier = max(each.evidence for each in track[index : index + 2]) <= _MISSED  # it agrees with neither neighbour
+    if (
+        is_outlier
+        or _is_flipped(track, index)
+        or not holds([each.evidence * each.seconds for each in track], index, cost)
+    ):
+        return _with_lasting_hands(without_joints(person), track, index, cost)
+    keypoints = np.array(person.keypoints)
+    points = np.array([0 * keypoints if each.person.keypoints is None else each.person.keypoints for each in track])
+    weights = np.array([each.seconds for each in track]) * points[:, BODY].any((1, 2))
+    for joint in _LIMBS:
+        is_seen = holds((weights * (4 * (points[:, joint, 2] - VISIBLE)).clip(-1, 1)).tolist(), index, cost / 2)
+        if seen := keypoints[joint, 2]:  # 0 if the silhouette contradicts it
+            keypoints[joint, 2] = max(seen, _CLEAR) if is_seen else min(seen, FAINT)
+    return replace(person, keypoints=keypoints)
+
+
+def _with_lasting_hands(person: Detection, track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    """Without arms to confirm them, hands that are found only now and then are covered, but not drawn."""
+    if not person.hands or holds([each.seconds * (1 if each.person.hands else _MISSED) for each in track], index, cost):
+        return person
+    keypoints = np.array(person.keypoints)
+    keypoints[:, 2] = keypoints[:, 2].clip(max=FAINT)
+    return replace(person, keypoints=keypoints)
+
+
+def _is_flipped(track: Sequence[_Witness], index: int) -> bool:
+    """Whether a trunk points the other way just before and just after. Nobody turns over for an instant."""
+
+    def trunk(witness: _Witness) -> Float32Array:
+        points = np.array(witness.person.keypoints)[:, :2]
+        return np.asarray(points[HIP : HIP + 2].sum(0) - points[SHOULDER : SHOULDER + 2].sum(0))
+
+    now, sides = track[index], (track[:index][::-1], track[index + 1 :])
+    near = (next((each for each in side if each.person.has_joints), now) for side in sides)
+    return all(abs(each.time - now.time) < _INSTANT and trunk(each) @ trunk(now) < 0 for each in near)
+
+
+def _for_head(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:
+    if (head := now.person.head) is None:
+        return _MISSED / 2
+    if now.person.has_joints:
+        return 1.0
+    if last is None or (before := last.person.head) is None:
+        return _ALONE
+    slip = _slip(head[None, :2], before[None, :2], now.centre - last.centre, keyframe)
+    return 1.0 if slip < min(head[2], before[2]) and _are_alike(Head(*head), Head(*before)) else _MISSED
+
+
+def _are_alike(head: Head, other: Head) -> bool:
+    """Whether two heads have about the same size, and are the same way up."""
+    return 1 / _HEAD_GROWTH < head.radius / other.radius < _HEAD_GROWTH and np.dot(head[3:5], other[3:5]) > _ROLL
+
+
+def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    """A head keeps its size, its turn and its place on the body, until better evidence says otherwise."""
+    now, evidence = track[index], [each.evidence * each.seconds for each in track]
+    own = None if now.person.head is None else Head(*now.person.head)
+    is_steady = len(track) == 1 or any(each.evidence > _ALONE for each in track[index : index + 2])
+    if own and own.eyes >= 0 and is_steady:
+        return now.person
+    lasts = holds(evidence, index, cost)
+    nearest = sorted((each for each in track if each.evidence > _ALONE), key=lambda each: abs(each.time - now.time))
+    known = next((each for each in nearest if _head_of(each).eyes >= 0), None)
+    # From the best to the worst: a face, the head that landmarks showed at another time, and guesses from the parts.
+    heads = [own if has_face(now.person) and own and (not known or _are_alike(own, _head_of(known))) else None]
+    heads += [known and _carried(known, now, own if is_steady else None)]
+    if lasts:
+        heads += [own if is_steady else None, *(_carried(each, now, None) for each in nearest[:1])]
+    head = next(filter(None, heads), None)
+    return within_frame(replace(now.person, head=None if head is None else np.array(head, np.float32)))
+
+
+def _head_of(witness: _Witness) -> Head:
+    return Head(*np.array(witness.person.head).tolist())
+
+
+def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
+    """The head of another time in the place of a guess, or else in its old place if the parts still show one there."""
+    head = _head_of(then)
+    head = head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0)
+    if guess and _are_alike(guess, head):
+        return head._replace(x=guess.x, y=guess.y)
+    x, y = head[:2] + now.centre - then.centre
+    head = max(head, head._replace(x=x, y=y), key=lambda each: share_under(each, now.person, HEAD))
+    return head if share_under(head, now.person, HEAD) > 0.25 and share_under(head, now.person) > 0.6 else None

@@ -1,0 +1,113 @@
+"""Joints, limbs and heads must persist along a track."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import product
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.persistence import holds, persistent
+from motionveil.analysis.plausibility import plausible
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.frames import Subject
+from motionveil.scene.keypoints import ANKLE, BODY, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head
+from motionveil.scene.scene import HEAD, Detection
+
+from .test_plausibility import standing, with_hair
+from .test_smoothing import TORSO, keyframes_of, person
+
+
+def walker(shift: float = 0, wrist: float = 1, left: int = 0) -> Detection:
+    """Somebody whose joints fill their silhouette. shift: of the shoulders alone. wrist: its confidence."""
+    body = standing()
+    keypoints = np.array(body.keypoints)
+    keypoints[[KNEE, KNEE + 1, ANKLE, ANKLE + 1], :2] = (55, 125), (85, 125), (55, 155), (85, 155)
+    keypoints[SHOULDER : SHOULDER + 2, 1] += shift
+    keypoints[WRIST, 2], keypoints[BODY.stop :] = wrist, 0
+    keypoints[BODY, 0] += left
+    body.cells[:25] = HEAD[0]
+    return replace(body, left=body.left + left, keypoints=keypoints, head=None)
+
+
+def decided(people: list[Detection]) -> list[Detection]:
+    return [each.detections[0] for each in persistent(plausible(keyframes_of(people)), Tuning())]
+
+
+def test_states_are_those_of_the_best_sequence() -> None:
+    sequences = np.array([*product((0, 1), repeat=8)])
+    for evidence in np.random.default_rng(0).normal(size=(30, 8)):
+        best = sequences[np.argmax(sequences @ evidence - 0.8 * np.abs(np.diff(sequences)).sum(1))]
+        assert [holds(evidence.tolist(), index, 0.8) for index in range(8)] == best.tolist()
+
+
+@pytest.mark.parametrize(
+    ("found", "kept"),
+    [
+        ("..........jjjj..........", "........................"),
+        ("....j...j...j...j...j...", "........................"),
+        (".....jjjjj..jjjjjj......", ".....jjjjjjjjjjjjj......"),
+        ("jjj", "jjj"),
+        ("j", "j"),
+    ],
+)
+def test_joints_do_not_come_and_go(found: str, kept: str) -> None:
+    keyframes = keyframes_of([walker() if each == "j" else replace(walker(), keypoints=None) for each in found])
+    assert "".join(".j"[each.detections[0].has_joints] for each in smoothed(keyframes, Tuning())) == kept
+
+
+def test_joints_move_only_with_their_body() -> None:
+    assert not any(each.has_joints for each in decided([walker(shift=-20 * (n % 2)) for n in range(20)]))
+    assert all(each.has_joints for each in decided([walker(left=20 * (n % 2)) for n in range(20)]))
+
+
+def test_a_small_pose_on_a_large_torso_is_made_up() -> None:
+    wide = replace(walker(), cells=np.full((140, 130), TORSO, np.uint8))
+    assert not any(each.has_joints for each in decided([replace(wide) for _ in range(20)]))
+
+
+def test_nobody_turns_over_for_an_instant() -> None:
+    people = [replace(walker(), cells=np.full((140, 60), TORSO + 1, np.uint8)) for _ in range(11)]
+    assert people[5].keypoints is not None
+    people[5].keypoints[HIP : HIP + 2, 1] = 0
+    assert [each.has_joints for each in decided(people)] == [index != 5 for index in range(11)]
+
+
+def test_an_arm_does_not_blink_and_a_doubtful_one_stays_covered() -> None:
+    def wrist(usual: float, once: float) -> float:
+        people = decided([walker(wrist=once if index == 5 else usual) for index in range(11)])
+        return float(np.array(people[5].keypoints)[WRIST, 2])
+
+    assert wrist(0.9, 0.1) > VISIBLE
+    assert wrist(0.1, 0.9) == FAINT
+
+
+def test_a_head_moves_only_with_its_body() -> None:
+    assert all(each.head is None for each in decided([with_hair(0, 40 * (n % 2)) for n in range(10)]))
+    assert all(each.head is not None for each in decided([replace(with_hair(0), left=40 * (n % 2)) for n in range(10)]))
+
+
+def test_a_head_does_not_swell_when_its_face_is_lost() -> None:
+    face = np.array(Head(70, 60, 12, 0, 1, 0, 0, -1, 0.5), np.float32)
+    people = decided([replace(person(HEAD[0]), head=face if index < 10 else None) for index in range(20)])
+    assert [np.array(each.head)[2] for each in people] == [12] * 20
+
+
+def test_limbs_do_not_cross_when_left_and_right_are_confused() -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[BODY] = keypoints[np.arange(BODY.stop) ^ 1]
+    between = Subject([walker(), replace(walker(), keypoints=keypoints)], [0.5, 0.5]).keypoints()
+    assert np.allclose(np.array(between), np.array(walker().keypoints))
+
+
+def test_a_hand_that_changes_sides_stays_one_hand() -> None:
+    between = Subject([person(group=each) for each in HANDS], [0.5, 0.5]).keypoints()
+    assert np.allclose(np.array(between), np.array(person(group=HANDS[0]).keypoints))
+
+
+def test_legs_that_are_missed_for_a_moment_are_drawn_if_joints_confirm_them() -> None:
+    people = [replace(walker(), cells=walker().cells[: 60 if index == 5 else 140]) for index in range(11)]
+    keyframes = [replace(each, changed=~each.changed) for each in keyframes_of(people)]
+    assert [*smoothed(keyframes, Tuning())][5].detections[0].silhouette.sum() == 140 * 60
