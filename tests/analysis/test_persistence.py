@@ -68,6 +68,17 @@ def test_a_small_pose_on_a_large_torso_is_made_up() -> None:
     assert not any(each.has_joints for each in decided([replace(wide) for _ in range(20)]))
 
 
+def test_a_torso_may_go_on_below_hips_that_are_a_guess() -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[KNEE : BODY.stop] = 70, 100, 0, 0
+    assert all(each.has_joints for each in decided([replace(walker(), keypoints=keypoints) for _ in range(20)]))
+
+
+def test_a_hand_that_is_found_for_an_instant_is_only_covered() -> None:
+    people = decided([person(group=HANDS[0] if index == 5 or index > 20 else None) for index in range(31)])
+    assert [people[index].hands[0][0, 2] for index in (5, 25)] == [FAINT, 1]
+
+
 def test_nobody_turns_over_for_an_instant() -> None:
     people = [replace(walker(), cells=np.full((140, 60), TORSO + 1, np.uint8)) for _ in range(11)]
     assert people[5].keypoints is not None

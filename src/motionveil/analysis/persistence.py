@@ -127,7 +127,9 @@ def _unexplained(person: Detection, keypoints: Float32Array) -> float:
     step, joints = 1 + max(person.cells.shape) // 32, keypoints[BODY, :2] @ (1, 1j)
     cells = (np.argwhere(person.cells[::step, ::step] == _TORSO) * step + (person.top, person.left)) @ (1j, 1)
     starts, ends = (joints.reshape(-1, 2)[each // 2] for each in np.transpose(_BONES))
-    bones = np.linspace(np.r_[starts.ravel(), starts[0].mean()], np.r_[ends.ravel(), ends[0].mean()], 6).reshape(-1, 1)
+    if keypoints[ANKLE : ANKLE + 2, 2].max() < VISIBLE:  # the hips are a guess then, and the torso may go on
+        ends[0] += (ends[0] - starts[0]).mean()
+    bones = np.linspace(np.r_[starts.ravel(), starts[0].mean()], np.r_[ends.ravel(), ends[0].mean()], 10).reshape(-1, 1)
     return float((abs(bones - cells).min(0) > _FLESH * reach_of(keypoints) + _NOISE).sum() / max(1, len(cells)))
 
 

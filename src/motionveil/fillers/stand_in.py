@@ -12,7 +12,7 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
-from ..rendering.figures import TOPS, TROUSERS, Outfit, layers_of
+from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.skeleton import draw_skeleton
@@ -67,7 +67,11 @@ class StandIn:
 
     def _outfits(self) -> list[Outfit]:
         generator = np.random.default_rng(self.seed)
-        tops, trousers = (generator.permutation(np.array(each)).tolist() for each in (TOPS, TROUSERS))
+        cool, warm, trousers = (
+            generator.permutation(each).tolist() for each in map(np.array, (COOL_TOPS, WARM_TOPS, TROUSERS))
+        )
+        # Neighbours differ clearly. Cool tops come first, as hands stand out from them.
+        tops = [top for pair in zip(cool, warm, strict=True) for top in pair]
         outfits = [*map(Outfit, tops * len(trousers), trousers * len(tops))]
         return outfits[:1] if self.same_colours else outfits
 

@@ -17,7 +17,7 @@ from .cover import cells_of
 _SIDE = 720  # the largest short side of a plate, in pixels
 _GREY = 115.0  # of frames that are covered completely
 _SAME, _OTHER = 14.0, 30.0  # differences around the cover up to which a plate is trusted, and from which it is not
-_STILL = 0.005  # largest motion of the background per frame, relative to the short side
+_STILL = 0.012  # largest motion of the background per frame, relative to the short side
 _CHANGED, _SQUARE = 25, 4  # difference from which a square of so many pixels shows something else
 _MEMORY, _TRUSTED = 25, 5  # in frames: the largest lead of a plate over other views, and its lead at first
 _PARALLAX = 0.05  # motion of the camera over which a view loses its lead, relative to the short side
@@ -148,7 +148,7 @@ class CleanPlate:
         """Count the vote of an image. Returns the cells in which the plate differs from it, and still leads."""
         now, then = (cv2.resize(each, self._leads.shape[::-1]) for each in (image, plate))
         # An edge that has shifted a little is no change.
-        colours, around = cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), np.ones((5, 5), np.uint8)
+        colours, around = cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), np.ones((3, 3), np.uint8)
         excess = cv2.absdiff(now, cv2.min(cv2.max(now, cv2.erode(colours, around)), cv2.dilate(colours, around)))
         differs = reduce(cv2.max, cv2.split(excess)) > _CHANGED
         votes = np.where(differs, np.float32(-1), np.float32(1)) * imaging.resize_map(

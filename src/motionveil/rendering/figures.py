@@ -39,19 +39,8 @@ from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
 
 # Colours are muted, as networks take bright figures for toys.
-TOPS = (
-    (84, 124, 184),
-    (176, 84, 76),
-    (140, 176, 144),
-    (206, 176, 112),
-    (142, 114, 166),
-    (84, 158, 170),
-    (156, 162, 176),
-    (206, 132, 72),
-    (132, 168, 208),
-    (186, 116, 146),
-    (172, 172, 92),
-)
+COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
+WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
 TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))

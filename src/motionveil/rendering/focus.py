@@ -11,7 +11,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.keypoints import BODY, KEYPOINTS, KNEE, VISIBLE, Head
+from ..scene.keypoints import ANKLE, BODY, KEYPOINTS, VISIBLE, Head
 from ..scene.motion import shift_of, warped
 from ..scene.scene import Detection
 from .layers import Layer, blurred, lay
@@ -72,12 +72,12 @@ class _Shown(NamedTuple):
 
 
 def _kind(figure: Figure | None) -> tuple[bool, ...]:
-    """Whether a figure has a head, joints, knees, and hands without joints. Each changes its look at once."""
+    """Whether a figure has a head, joints, feet, and hands without joints. Each changes its look at once."""
     if figure is None:
         return ()
     keypoints = figure.person.keypoints
     seen = np.zeros(len(KEYPOINTS), bool) if keypoints is None else keypoints[:, 2] >= VISIBLE
-    return figure.person.head is not None, *(bool(each.any()) for each in (seen[BODY], seen[KNEE : KNEE + 2], seen))
+    return figure.person.head is not None, *(bool(each.any()) for each in (seen[BODY], seen[ANKLE : ANKLE + 2], seen))
 
 
 class Focus:
