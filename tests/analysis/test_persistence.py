@@ -8,10 +8,12 @@ from itertools import product
 import numpy as np
 import pytest
 
+from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.persistence import holds, persistent
 from motionveil.analysis.plausibility import plausible
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
+from motionveil.rendering.cover import cover_landmarks
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head
 from motionveil.scene.scene import HEAD, Detection
@@ -122,3 +124,11 @@ def test_legs_that_are_missed_for_a_moment_are_drawn_if_joints_confirm_them() ->
     people = [replace(walker(), cells=walker().cells[: 60 if index == 5 else 140]) for index in range(11)]
     keyframes = [replace(each, changed=~each.changed) for each in keyframes_of(people)]
     assert [*smoothed(keyframes, Tuning())][5].detections[0].silhouette.sum() == 140 * 60
+
+
+@pytest.mark.parametrize("names", [("torso", "arm"), ("torso", "arm", "leg")])
+def test_shins_are_covered_only_if_legs_are_hidden(names: tuple[str, ...]) -> None:
+    silhouette = Subject([walker()], [1.0]).silhouette((200, 200), [1 + BODY_PARTS.index(each) for each in names])
+    assert silhouette is not None
+    cover_landmarks(covered := np.zeros((200, 200), bool), silhouette)
+    assert covered[140, 55] == ("leg" in names)

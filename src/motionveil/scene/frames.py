@@ -10,12 +10,12 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
-from .keypoints import BODY, with_sides_of
+from .keypoints import BODY, KNEE, with_sides_of
 from .motion import displacements, grown, moved
 from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
 
-_HAND, _ARM = (1 + BODY_PARTS.index(name) for name in ("hand", "arm"))
+_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _SMALL = 48  # length in cells below which flow is too coarse to move a detection
 
 
@@ -68,6 +68,7 @@ class Subject:
         keypoints = np.sum([points * weights for points, weights in known], 0) / (shares + 1e-9)
         keypoints[:, 2:3] *= shares
         keypoints[BODY] *= _ARM in parts
+        keypoints[KNEE : BODY.stop, 2] *= _LEG in parts
         keypoints[BODY.stop :] *= _HAND in parts
         return np.asarray(keypoints, np.float32) if keypoints.any() else None
 
