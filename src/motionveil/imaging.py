@@ -87,6 +87,13 @@ def _disc(radius: float) -> UInt8Array:
     return (x * x + y * y <= max(radius, 1.0) ** 2 + 1e-6).astype(np.uint8)
 
 
+def differs(image: UInt8Array, expected: UInt8Array, level: int) -> Mask:
+    """Where a picture (h, w, ...) differs by more than `level` from all pixels around the same place in another."""
+    around = np.ones((3, 3), np.uint8)
+    above, below = cv2.subtract(image, cv2.dilate(expected, around)), cv2.subtract(cv2.erode(expected, around), image)
+    return np.asarray(cv2.max(above, below) > level)
+
+
 def distance_transform(mask: Mask) -> Float32Array:
     """The distance of each pixel of a mask (h, w) to the nearest one outside it."""
     return cv2.distanceTransform(mask.astype(np.uint8), cv2.DIST_L2, 3)

@@ -22,7 +22,6 @@ from .keyframes import (
     Change,
     Frame,
     changes,
-    differs,
     frames_of,
     gestures,
     owners_of,
@@ -158,7 +157,7 @@ class Analyser:
         seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
         is_long = len(frames) > self.every
         is_long |= 2 * seconds > self.tuning.keyframe_seconds and gestures(first.detections, last.detections)
-        moves = (differs(each.grey, first.frame.grey, self.tuning.changed_level).any() for each in frames)
+        moves = (imaging.differs(each.grey, first.frame.grey, self.tuning.changed_level).any() for each in frames)
         is_long = is_long or (seconds > self.tuning.keyframe_seconds and any(moves))
         if not is_long and not any(check(each).is_gone for each in range(len(both))):
             order = sorted(range(1, len(frames)), key=lambda index: -np.count_nonzero(check(index).new))

@@ -13,6 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
+from ..imaging import differs
 from ..scene.keypoints import size_of_hand
 from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import Box, Detection, grid_of, slices
@@ -78,13 +79,6 @@ def stretches_of(frames: Iterable[Frame], tuning: Tuning) -> Iterator[list[Frame
             stretch, last = [], frame.time
     if stretch:
         yield stretch
-
-
-def differs(grey: UInt8Array, expected: UInt8Array, level: int) -> Mask:
-    """Where a picture (h, w) differs by more than `level` from all pixels around the same place in another."""
-    around = np.ones((3, 3), np.uint8)
-    above, below = cv2.subtract(grey, cv2.dilate(expected, around)), cv2.subtract(cv2.erode(expected, around), grey)
-    return np.asarray(cv2.max(above, below) > level)
 
 
 class Change(NamedTuple):

@@ -147,13 +147,9 @@ class CleanPlate:
     def _outvoted(self, image: UInt8Array, unseen: Mask, plate: UInt8Array) -> Mask:
         """Count the vote of an image. Returns the cells in which the plate differs from it, and still leads."""
         now, then = (cv2.resize(each, self._leads.shape[::-1]) for each in (image, plate))
-        # An edge that has shifted a little is no change.
-        colours, around = cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), np.ones((3, 3), np.uint8)
-        excess = cv2.absdiff(now, cv2.min(cv2.max(now, cv2.erode(colours, around)), cv2.dilate(colours, around)))
-        differs = reduce(cv2.max, cv2.split(excess)) > _CHANGED
-        votes = np.where(differs, np.float32(-1), np.float32(1)) * imaging.resize_map(
-            (~unseen).view(np.uint8), now.shape
-        )
+        channels = imaging.differs(now, cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), _CHANGED)
+        differs = reduce(np.logical_or, np.moveaxis(channels, 2, 0))
+        votes = (1 - np.float32(2) * differs) * imaging.resize_map((~unseen).view(np.uint8), now.shape)
         self._leads = (self._leads + votes).clip(0, _MEMORY) * (then[..., 3] == 255)
         return imaging.resize_map(imaging.dilate(differs & (self._leads > 0), 2).view(np.uint8), unseen.shape) > 0
 

@@ -43,7 +43,7 @@ COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (1
 WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
 TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
-_HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
+_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
@@ -185,15 +185,11 @@ def _body(
     if pose.head is not None:
         centre, down = complex(*pose.head[:2]), direction(complex(*pose.head[3:5])) * pose.head.radius
         above = np.zeros_like(whole)
-        is_portrait = not pose.sides and pose.head.down_y > 0.9 and pose.head.radius * window.scale > 0.15 * size
         for side in (1j, -1j):  # what remains of hair and hoods slopes like shoulders
             window.fill(above, centre + down * np.array([1.1, 1.2 + side, 4.5 + 8 * side, -6 + 8 * side, -6]), 255)
         if pose.sides:  # the parts take raised arms for hair
             window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
-        shape = cv2.subtract(shape, cv2.min(part([*HEAD, *[_TORSO] * is_portrait]), above))
-        if is_portrait:  # nothing of a body is thinner than a wrist
-            disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (min(int(0.6 * abs(down) * window.scale), 24) | 1,) * 2)
-            shape = cv2.morphologyEx(shape, cv2.MORPH_OPEN, disc)
+        shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         _add_trousers(colours, part([_LEG]), whole, outfit, window)
     if pose.sides:
