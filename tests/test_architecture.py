@@ -51,7 +51,7 @@ ALLOWED = {
     "motionveil_bench": set(),
     "ray": {"_core"},
     "sqlite3": {"batch", "scene"},
-    "scipy": {"analysis", "networks"},
+    "lap": {"analysis"},
 }
 """Library → the only parts that may import it."""
 

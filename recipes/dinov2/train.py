@@ -34,7 +34,7 @@ _BATCH = 16
 
 def cache_views(photos: Sequence[Photo], folder: Path) -> list[Path]:
     """Write the tokens, labels and angle of each view, unless they are there. Returns the files."""
-    trunk = load_network(FileSource.read(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True))
+    trunk = load_network(FileSource(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True))
     empty = [photo for photo in photos if photo.domain == "empty"]
     sources = [
         (kind, photo)

@@ -55,7 +55,7 @@ class Features(torch.utils.data.IterableDataset[tuple[list[Tensor], Target]]):
 
 
 def _encoder() -> Any:
-    return load_network(FileSource.read(ENCODER_PATH, FEATURES, dynamic=True), threads=1)
+    return load_network(FileSource(ENCODER_PATH, FEATURES, dynamic=True), threads=1)
 
 
 def _tensor(features: Any) -> Tensor:

@@ -70,7 +70,7 @@ def train(options: argparse.Namespace) -> None:
             part.load_state_dict(state[name])
         step = state["step"]
     frozen = load_network(
-        FileSource(checkpoint, build_frozen(network).SerializeToString()), precision="f32", threads=options.threads
+        FileSource(checkpoint, data=build_frozen(network).SerializeToString()), precision="f32", threads=options.threads
     )
     stream = Stream(load_photos(options.data), options.fonts, batch=options.batch, seed=options.seed + step)
     running = np.zeros(3)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import permutations
 
 import numpy as np
 import pytest
 
-from motionveil.analysis.tracking import Tracker
+from motionveil.analysis.tracking import Tracker, best_pairs
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.scene import Detection, Keyframe
 
@@ -37,3 +38,11 @@ def test_a_lost_track_does_not_move_on_with_somebody_whose_box_only_passes_over_
     for index, people in enumerate([(passer, person(40, 0.3)), (passer,)]):
         tracker(Keyframe(index, (index / 5,), flows if index else None, np.zeros((120, 120), bool), people))
     assert [each.left for each in tracker.expected] == [0, 40]
+
+
+@pytest.mark.parametrize("shape", [(0, 2), (2, 0), (1, 2), (4, 4), (5, 3), (3, 5)])
+def test_pairs_have_the_highest_sum_of_scores(shape: tuple[int, int]) -> None:
+    for scores in np.random.default_rng(0).normal(-50, 100, (20, *shape)):
+        wide = scores if shape[0] <= shape[1] else scores.T
+        sums = (sum(wide[pair] for pair in enumerate(each)) for each in permutations(range(max(shape)), min(shape)))
+        assert sum(scores[pair] for pair in best_pairs(scores)) == pytest.approx(max(sums))

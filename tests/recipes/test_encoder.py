@@ -122,7 +122,7 @@ def test_the_graph_that_is_written_is_the_network_that_was_trained(rng: np.rando
     model = build(encoder, prototypes)
     onnx.checker.check_model(model)
     frames = rng.integers(0, 256, (2, 64, 96, 3), dtype=np.uint8)
-    network = load_network(FileSource(Path("encoder.onnx"), model.SerializeToString()), precision="f32")
+    network = load_network(FileSource(Path("encoder.onnx"), data=model.SerializeToString()), precision="f32")
     descriptors, certainty = network(frames)
     with torch.no_grad():
         expected = encoder(torch.from_numpy(frames).permute(0, 3, 1, 2).float())
@@ -145,7 +145,7 @@ def test_the_graph_of_integers_says_nearly_the_same_and_is_half_as_large(rng: np
     assert rounded(integers, frames) == integers
     assert len(integers.SerializeToString()) < 0.6 * len(exact.SerializeToString())
     expected, found = (
-        load_network(FileSource(Path("encoder.onnx"), each.SerializeToString()), precision="f32")(frames)[0]
+        load_network(FileSource(Path("encoder.onnx"), data=each.SerializeToString()), precision="f32")(frames)[0]
         for each in (exact, integers)
     )
     assert 0 < 1 - float((expected * found).sum(-1).mean()) < 0.02
@@ -164,7 +164,7 @@ def test_the_detector_that_is_written_is_the_one_that_was_trained(rng: np.random
         rng.standard_normal((1, width, 64 // stride, 96 // stride)).astype(np.float32)
         for width, stride in zip(WIDTHS.values(), (8, 16, 32, 8), strict=True)
     ]
-    network = load_network(FileSource(Path("people.onnx"), graph_of(head).SerializeToString()), precision="f32")
+    network = load_network(FileSource(Path("people.onnx"), data=graph_of(head).SerializeToString()), precision="f32")
     (found,) = network(*features)
     with torch.no_grad():
         expected = head(*map(torch.from_numpy, features)).numpy()

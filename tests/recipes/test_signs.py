@@ -81,6 +81,6 @@ def test_what_is_written_is_the_network() -> None:
         frozen = network.frozen(torch.from_numpy(image).permute(0, 3, 1, 2).float())
         wanted = torch.softmax(network(*frozen), 1).sqrt().permute(0, 2, 3, 1).numpy()
     for model, expected in ((build_frozen(network), [each.numpy() for each in frozen]), (build(network), [wanted])):
-        found = load_network(FileSource(Path("made.onnx"), model.SerializeToString()), precision="f32")(image)
+        found = load_network(FileSource(Path("made.onnx"), data=model.SerializeToString()), precision="f32")(image)
         for one, other in zip(found, expected, strict=True):
             np.testing.assert_allclose(one, other, atol=0.02)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+import lap
 import numpy as np
 
 from .._core.types import Float32Array
@@ -106,9 +107,9 @@ class Tracker:
 
 def best_pairs(scores: np.ndarray) -> list[tuple[int, int]]:
     """The rows and columns of the one-to-one assignment with the highest sum of scores (n, m)."""
-    from scipy.optimize import linear_sum_assignment  # takes a third of a second, which rendering can save
-
-    return [(int(row), int(column)) for row, column in zip(*linear_sum_assignment(scores, maximize=True), strict=True)]
+    costs = np.asarray_chkfinite(scores.max(initial=0) - scores.astype(np.float64))
+    columns = lap.lapjv(costs, extend_cost=True)[1].tolist() if costs.size else []
+    return [(row, column) for row, column in enumerate(columns) if column >= 0]
 
 
 def untracked(keyframe: Keyframe) -> Keyframe:

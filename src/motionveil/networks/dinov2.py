@@ -35,10 +35,8 @@ class PersonClassifier:
     """Tells people from things, in any pose and orientation. threads: see `load_network`."""
 
     def __init__(self, *, threads: int | None = None) -> None:
-        self._trunk = load_network(
-            FileSource.read(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True, compact=True), threads=threads
-        )
-        self._head = load_network(FileSource.read(HEAD_PATH, dynamic=True), threads=threads)
+        self._trunk = load_network(FileSource(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True, compact=True), threads=threads)
+        self._head = load_network(FileSource(HEAD_PATH, dynamic=True), threads=threads)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
         """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
@@ -69,5 +67,5 @@ def load_descriptors(layer: int, *, precision: str = "auto", threads: int | None
     """
     if not 0 <= layer < BLOCKS:
         raise OptionError(f"this network has layers 0 to {BLOCKS - 1}, not {layer}")
-    source = FileSource.read(TRUNK_PATH, (f"tokens_{layer}",), dynamic=True)
+    source = FileSource(TRUNK_PATH, (f"tokens_{layer}",), dynamic=True)
     return _Descriptors(load_network(source, precision=precision, threads=threads))

@@ -111,7 +111,7 @@ class PartsEncoder:
                 f"a short side of {short_side} pixels is too small for {levels} levels; choose a larger one"
             )
         self.short_side, self.levels, self.channels = short_side, levels, 64
-        self.network = load_network(FileSource.read(ENCODER_PATH, dynamic=True))
+        self.network = load_network(FileSource(ENCODER_PATH, dynamic=True))
         self.fingerprint = f"parts-encoder:{self.network.digest[:16]}"
 
     def input_size(self, height: int, width: int, level: int = 0) -> tuple[int, int]:

@@ -92,11 +92,11 @@ class LandmarkEstimator:
     @cached_property
     def _pose(self) -> InferenceNetwork:
         outputs = "Identity", "Identity_1", "Identity_2"
-        return load_network(FileSource.read(ASSETS / "pose_landmark_full.tflite", outputs))
+        return load_network(FileSource(ASSETS / "pose_landmark_full.tflite", outputs))
 
     @cached_property
     def _hand(self) -> InferenceNetwork:
-        return load_network(FileSource.read(ASSETS / "hand_landmark_full.tflite", ("Identity", "Identity_1")))
+        return load_network(FileSource(ASSETS / "hand_landmark_full.tflite", ("Identity", "Identity_1")))
 
     @cached_property
     def _palms(self) -> InferenceNetwork:

@@ -46,8 +46,8 @@ class Segmenter:
 
     def __init__(self, *, threads: int | None = None) -> None:
         outputs = (*FEATURES, "descriptors")
-        self._encoder = load_network(FileSource.read(ENCODER_PATH, outputs, dynamic=True), threads=threads)
-        self._detector = load_network(FileSource.read(DETECTOR_PATH, dynamic=True), threads=threads)
+        self._encoder = load_network(FileSource(ENCODER_PATH, outputs, dynamic=True), threads=threads)
+        self._detector = load_network(FileSource(DETECTOR_PATH, dynamic=True), threads=threads)
         templates = {key.split()[0]: vector for key, vector in load_file(ASSETS / "templates.safetensors").items()}
         self._templates = np.stack([templates[name] for name in BODY_PARTS], 1)
 

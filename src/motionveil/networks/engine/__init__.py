@@ -52,10 +52,10 @@ class FileSource:
     """A network in an ONNX or TensorFlow Lite file."""
 
     path: Path
-    data: bytes
     outputs: tuple[str, ...] = ()  # names of values to return instead of the network's own outputs
     dynamic: bool = False  # compile it once for all input sizes, which runs a little slower
     compact: bool = False  # keep 8-bit matrices as they are in memory, which changes the last digits of results
+    data: bytes | None = None  # used in place of the file
 
     @property
     def name(self) -> str:
@@ -63,17 +63,18 @@ class FileSource:
 
     @property
     def digest(self) -> str:
-        return hashlib.sha256(self.data).hexdigest()
+        return hashlib.sha256(self.contents()).hexdigest()
 
-    @classmethod
-    def read(cls, path: Path, outputs: tuple[str, ...] = (), *, dynamic: bool = False, compact: bool = False) -> Self:
-        """Read a file. Raises WeightsError if that fails."""
-        if path.exists() and not path.is_file():
-            raise WeightsError(f"{path} is not a file; give a network in ONNX format")
+    def contents(self) -> bytes:
+        """Read the file, which is not kept in memory. Raises WeightsError if that fails."""
+        if self.data is not None:
+            return self.data
+        if self.path.exists() and not self.path.is_file():
+            raise WeightsError(f"{self.path} is not a file; give a network in ONNX format")
         try:
-            return cls(path, path.read_bytes(), outputs, dynamic, compact)
+            return self.path.read_bytes()
         except OSError as error:
-            raise WeightsError(f"{path} cannot be read ({error.strerror}); reinstall motionveil") from error
+            raise WeightsError(f"{self.path} cannot be read ({error.strerror}); reinstall motionveil") from error
 
 
 def load_network(
@@ -101,7 +102,7 @@ def load_network(
     if precision not in PRECISIONS:
         raise OptionError(f"unknown precision {precision!r}; choose from {', '.join(PRECISIONS)}")
     if isinstance(source, Path):
-        source = FileSource.read(source)
+        source = FileSource(source)
     if engine == "auto":
         engine = "torch" if isinstance(source, ModuleSource) and has_cuda() else "openvino"
     module, name = ENGINES[engine]

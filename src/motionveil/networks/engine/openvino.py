@@ -131,7 +131,7 @@ class OpenVINONetwork:
         path, names = source.path, source.outputs
         try:  # TensorFlow Lite is read from files only
             is_onnx = path.suffix != ".tflite"
-            model = self._core.read_model(source.data, b"") if is_onnx else self._core.read_model(str(path))
+            model = self._core.read_model(source.contents(), b"") if is_onnx else self._core.read_model(str(path))
         except RuntimeError as error:
             raise WeightsError(f"{path} is not a network that OpenVINO can read; reinstall motionveil") from error
         if not names:
