@@ -9,10 +9,15 @@ import numpy as np
 import pytest
 
 from motionveil import Clip, Scene, Settings, Where, Window, analyse
+from motionveil._core.types import BODY_PARTS, Silhouette
 from motionveil.fillers.stand_in import Skeleton, StandIn
 from motionveil.networks.landmarks import LandmarkEstimator, Square
 from motionveil.pipeline.methods import Wanted, build_obfuscator
-from motionveil.scene.keypoints import HANDS, Head
+from motionveil.rendering.cloth import Cloth, draw_texture
+from motionveil.rendering.figures import Outfit, layers_of
+from motionveil.rendering.heads import Heads
+from motionveil.rendering.layers import lay
+from motionveil.scene.keypoints import HANDS, KEYPOINTS, Head
 
 pytestmark = pytest.mark.data
 WINDOW = Window(0.9, 1.0)
@@ -62,3 +67,30 @@ def test_a_skeleton_is_much_thinner_than_a_figure(clip: Clip) -> None:
     empty = drawn(StandIn(), replace(clip, people=((),) * len(clip)))
     figure, skeleton = ((cv2.absdiff(drawn(each, clip), empty).max(2) > 8).sum() for each in (StandIn(), Skeleton()))
     assert 0.02 * figure < skeleton < 0.5 * figure
+
+
+def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = None) -> np.ndarray:
+    """The picture of a figure with a blue top, whose silhouette is a square of one part."""
+    parts = np.full((160, 160), 1 + BODY_PARTS.index(part), np.uint8)
+    values = None if head is None else np.array(head, np.float32)
+    person = Silhouette(1, (20, 20, 180, 180), (200, 200), np.ones(parts.shape, np.float32), parts, keypoints, values)
+    picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
+    cloth.advance(person, None)
+    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
+        lay(picture, 1.0, layer)
+    return picture
+
+
+@pytest.mark.parametrize(("part", "has_sleeve"), [("torso", True), ("hand", False)])
+def test_a_hand_without_an_arm_comes_out_of_a_sleeve(part: str, has_sleeve: bool) -> None:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[HANDS[0]] = 100, 70, 1, 0
+    keypoints[HANDS[0].start, 1] = 100
+    palm, forearm = block(part, keypoints)[[85, 125], 100].argmax(1)
+    assert (palm, forearm) == (0, 2 if has_sleeve else 0)
+
+
+@pytest.mark.parametrize(("radius", "is_close_up"), [(25, True), (12, False)])
+def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) -> None:
+    beside, below = block("torso", head=Head(100, 55, radius, 0, 1, 0, 0, -1))[[55, 150], 150].any(1)
+    assert (beside, below) == (not is_close_up, True)

@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from ..imaging import distance_transform
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -116,8 +117,9 @@ def layers_of(
         _, elbow, wrist, knuckles = side.arm
         forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
         if side.hand is not None:
-            groups = _hand(side.hand, forearm if side.opacity else _forearm(side.hand, person))
-            yield limbs(groups, SKIN, scale, (48, 192))
+            forearm = forearm if side.opacity else _forearm(side.hand, person)
+            layer = limbs(_hand(side.hand, forearm), SKIN, scale, (48, 192))
+            yield layer if side.opacity or _is_bare(person) else _in_sleeve(layer, forearm, outfit.top)
         elif side.opacity:
             mitten = pose.stroke([wrist, knuckles], (0.095, 0.11)), pose.stroke([wrist, side.thumb], (0.08, 0.05))
             yield limbs([[forearm, *mitten]], SKIN, scale, (24, 72))._replace(opacity=side.opacity)
@@ -151,6 +153,22 @@ def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
     return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
 
 
+def _in_sleeve(layer: Layer, forearm: Stroke, top: Colour) -> Layer:
+    """A hand whose forearm has the colour of the top. Bare, and without an upper arm, it would look severed."""
+    (end, wrist), radius = forearm.points, forearm.radii[0]
+    back, sleeve = radius * direction(end - wrist), np.zeros(layer.window.shape, np.uint8)
+    layer.window.fill(
+        sleeve, np.array([wrist, wrist, end, end]) + back * np.array([0.8 + 2j, 0.8 - 2j, 2 - 2j, 2 + 2j]), 1
+    )
+    dyed = cv2.multiply(layer.pixels, (*np.divide(top, SKIN).tolist(), 1))
+    return layer._replace(pixels=cv2.copyTo(dyed, sleeve, layer.pixels)) if abs(end - wrist) > radius else layer
+
+
+def _is_bare(person: Silhouette) -> bool:
+    """Whether much of a silhouette is hand. Lesser patches come and go."""
+    return bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
+
+
 def _hand(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
     """The palm with its forearm, and each finger, from back to front."""
     at, width, depths = _points(hand), 0.134 * size_of_hand(hand), hand[:, 3].tolist()
@@ -182,14 +200,16 @@ def _body(
 
     whole, colours = part(range(1, FRINGE)), cv2.merge([np.full(window.shape, each, np.uint8) for each in outfit.top])
     shape, skin = whole.copy(), np.zeros_like(whole)
-    if pose.head is not None:
-        centre, down = complex(*pose.head[:2]), direction(complex(*pose.head[3:5])) * pose.head.radius
-        above = np.zeros_like(whole)
-        for side in (1j, -1j):  # what remains of hair and hoods slopes like shoulders
-            window.fill(above, centre + down * np.array([1.1, 1.2 + side, 4.5 + 8 * side, -6 + 8 * side, -6]), 255)
-        if pose.sides:  # the parts take raised arms for hair
-            window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
+    if (head := pose.head) is not None:
+        above = _above_shoulders(head, direction(complex(*head[3:5])), window)
+        # The parts take raised arms for hair.
+        window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
         shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
+        if not pose.sides and head.eyes >= 0 and head.down_y > 0.8 and head.radius * window.scale > 0.12 * size:
+            # Beside an upright face in close-up is hair, a seat or somebody else, unless it leads to a hand.
+            chest = complex(head.x, head.y + 3 * head.radius)
+            arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
+            shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         _add_trousers(colours, part([_LEG]), whole, outfit, window)
     if pose.sides:
@@ -200,8 +220,8 @@ def _body(
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
-    elif (of_hands := part([_HAND])).sum() > 0.2 * whole.sum():  # lesser patches come and go
-        skin[blurred(of_hands, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
+    elif _is_bare(person):
+        skin[blurred(part([_HAND]), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
         fingers = (
             Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
         )
@@ -218,6 +238,15 @@ def _body(
     colours[skin > 127] = SKIN
     pixels = cv2.multiply(cv2.GaussianBlur(colours, (3, 3), 0), cv2.merge([light] * 3), scale=1 / 200)
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
+
+
+def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
+    """The mask of all that lies above shoulders that slope from a head. down: a unit vector."""
+    above = np.zeros(window.shape, np.uint8)
+    for side in (1j, -1j):
+        corners = np.array([1.1, 1.2 + side, 4.5 + 8 * side, -6 + 8 * side, -6])
+        window.fill(above, complex(head.x, head.y) + head.radius * down * corners, 255)
+    return above
 
 
 def _add_trousers(colours: UInt8Array, legs: UInt8Array, whole: UInt8Array, outfit: Outfit, window: Window) -> None:
@@ -255,10 +284,12 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     # Between keyframes, the two views of a fast leg do not overlap.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
     shape = cv2.max(shape, legs * (cv2.blur(shape, (int(0.5 * pose.reach * window.scale) + 1,) * 2) > 20))
-    # What the joints explain too little of stays whole.
+    # The less the joints explain, the less is removed. A threshold would make wide clothes come and go.
     explained = cv2.min(shape, window.paint(envelope.copy(), (stroke(arm[1:], [0.33] * 3) for arm in arms)))
-    if cv2.sumElems(explained)[0] > 0.75 * cv2.sumElems(shape)[0]:
-        shape = cv2.min(shape, envelope)
+    share = cv2.sumElems(explained)[0] / (cv2.sumElems(shape)[0] + 1)
+    if room := np.interp(share, (0.5, 0.65, 0.85), (3, 0.5, 0)) * pose.reach * window.scale:
+        envelope[distance_transform(envelope < 128) < room] = 255
+    shape = cv2.min(shape, envelope)
     return window.paint(shape, (stroke(arm[:2], (0.2, 0.17)) for arm in arms))
 
 
