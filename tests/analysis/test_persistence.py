@@ -9,13 +9,27 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.persistence import holds, persistent
+from motionveil.analysis.persistence import holds, persistent, unblinking
 from motionveil.analysis.plausibility import plausible
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.rendering.cover import cover_landmarks
 from motionveil.scene.frames import Subject
-from motionveil.scene.keypoints import ANKLE, BODY, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head
+from motionveil.scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    FAINT,
+    HANDS,
+    HIP,
+    KNEE,
+    SHOULDER,
+    VISIBLE,
+    WRIST,
+    Head,
+    mirrored,
+    with_sides_of,
+)
 from motionveil.scene.scene import HEAD, Detection
 
 from .test_plausibility import standing, with_hair
@@ -35,7 +49,8 @@ def walker(shift: float = 0, wrist: float = 1, left: int = 0) -> Detection:
 
 
 def decided(people: list[Detection]) -> list[Detection]:
-    return [each.detections[0] for each in persistent(plausible(keyframes_of(people)), Tuning())]
+    keyframes = persistent(plausible(keyframes_of(people)), Tuning())
+    return [each.detections[0] for each in unblinking(keyframes, Tuning())]
 
 
 def test_states_are_those_of_the_best_sequence() -> None:
@@ -132,3 +147,48 @@ def test_shins_are_covered_only_if_legs_are_hidden(names: tuple[str, ...]) -> No
     assert silhouette is not None
     cover_landmarks(covered := np.zeros((200, 200), bool), silhouette)
     assert covered[140, 55] == ("leg" in names)
+
+
+def calmed(people: list[Detection]) -> list[Detection]:
+    return [each.detections[0] for each in unblinking(keyframes_of(people), Tuning())]
+
+
+@pytest.mark.parametrize(
+    ("found", "kept"),
+    [
+        ("bbbbbbbffbbbbbbb", "bbbbbbbbbbbbbbbb"),
+        ("bbbbbbbbffffffff", "bbbbbbbbffffffff"),
+        ("bbbbbbbFbbbbbbbb", "bbbbbbbfbbbbbbbb"),
+        ("fffffff..fffffff", "ffffffffffffffff"),
+        ("fff..........fff", "fff..........fff"),
+    ],
+)
+def test_a_head_neither_turns_round_nor_vanishes_for_an_instant(found: str, kept: str) -> None:
+    """b: from behind. f: from the front. F: the face network confirms that."""
+    views = {"b": (1, 1), "f": (-1, 1), "F": (-1, 0.5)}
+    heads = {key: np.array(Head(70, 60, 12, 0, 1, 0, 0, *view), np.float32) for key, view in views.items()}
+    people = calmed([replace(person(), head=heads.get(each)) for each in found])
+    assert "".join("." if each.head is None else "fb"[int(each.head[7] > 0)] for each in people) == kept
+
+
+def test_a_hidden_arm_stays_hidden_when_left_and_right_are_confused() -> None:
+    people = [walker(wrist=0.1) for _ in range(11)]
+    people[5] = replace(people[5], keypoints=mirrored(np.array(people[5].keypoints)))
+    assert (np.array(calmed(people)[5].keypoints)[WRIST : WRIST + 2, 2] >= VISIBLE).tolist() == [True, False]
+
+
+def test_shoulders_do_not_pass_each_other_even_if_the_pose_changes() -> None:
+    before, after = np.array(walker().keypoints), np.array(walker().keypoints)
+    after[KNEE : BODY.stop, 1] += 60
+    assert np.array_equal(with_sides_of(mirrored(after), before), after)
+
+
+@pytest.mark.parametrize(
+    ("elbow", "has_hand", "is_drawn"), [(1.1, False, False), (1.1, True, True), (0.7, False, True)]
+)
+def test_a_forearm_from_below_the_frame_needs_a_hand(elbow: float, has_hand: bool, is_drawn: bool) -> None:
+    keypoints, rows = np.array(walker().keypoints), keyframes_of([walker()])[0].grid[0]
+    keypoints[ELBOW : ELBOW + 2, 1], keypoints[HIP : HIP + 2, 1] = elbow * rows, 1.5 * rows
+    keypoints[HANDS[0]] = has_hand
+    people = calmed([replace(walker(), keypoints=keypoints) for _ in range(11)])
+    assert (np.array(people[5].keypoints)[WRIST, 2] >= VISIBLE) == is_drawn

@@ -132,7 +132,7 @@ def test_compiled_networks_are_kept(rng: np.random.Generator, monkeypatch: pytes
     frame = rng.integers(0, 256, (1, 64, 96, 3), np.uint8)
 
     def run() -> Float32Array:
-        return load_network(FileSource.read(ENCODER_PATH), engine="openvino")(frame)[0]
+        return load_network(FileSource(ENCODER_PATH), engine="openvino")(frame)[0]
 
     expected = run()
     (kept,) = tmp_path.iterdir()

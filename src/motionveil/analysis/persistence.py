@@ -16,8 +16,24 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array
-from ..scene.keypoints import ANKLE, BODY, ELBOW, FAINT, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head, reach_of
-from ..scene.scene import HEAD, Detection, Keyframe
+from ..scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    FAINT,
+    HANDS,
+    HIP,
+    KEYPOINTS,
+    KNEE,
+    SHOULDER,
+    VISIBLE,
+    WRIST,
+    Head,
+    mirrored,
+    reach_of,
+    with_sides_of,
+)
+from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .plausibility import has_face, share_under, within_frame, without_joints
 from .tuning import Tuning
@@ -31,6 +47,10 @@ _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may di
 _ROLL = 0.7  # least cosine of the angle between them
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLEAR = 0.7  # least confidence of a limb that persists
+_CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
+_EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
+_FACE = 3.0  # weight of the face network against the pose network, on which way a head is turned
+_PROFILE = 0.3  # `Head.ahead_z` up to which a head is seen from the side
 _TORSO = 1 + BODY_PARTS.index("torso")
 _BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
 _LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
@@ -43,6 +63,8 @@ class _Witness(NamedTuple):
     seconds: float
     person: Detection
     centre: Float32Array  # of the silhouette
+    rows: int  # of the grid
+    is_mirrored: bool  # whether left and right have been exchanged an odd number of times so far
     evidence: float = 0.0
 
 
@@ -57,10 +79,15 @@ _Decide = Callable[[Sequence[_Witness], int, float], Detection]  # given a track
 
 
 def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
-    """Yield keyframes without joints, limbs and heads that come and go. No mask changes."""
+    """Yield keyframes without joints and heads that come and go. No mask changes."""
     # Joints come first, as the heads of false ones must not count.
     keyframes = _decided(_weighed(keyframes, _for_joints, tuning), _with_lasting_joints, tuning)
     return _decided(_weighed(keyframes, _for_head, tuning), _with_lasting_head, tuning)
+
+
+def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield keyframes in which no limb or head vanishes or turns round for an instant. It follows smoothing."""
+    return _decided(_weighed(keyframes, _for_front, tuning), _unblinking, tuning)
 
 
 def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
@@ -85,9 +112,16 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> It
         for person in keyframe.detections:
             if (moments := cv2.moments(person.silhouette.view(np.uint8)))["m00"]:
                 centre = np.array([moments["m10"], moments["m01"]]) / moments["m00"] + person.box[:2]
-                now = _Witness(time, seconds, person, centre)
-                witnesses[person.track] = now._replace(evidence=weigh(now, before.get(person.track), keyframe))
+                last = before.get(person.track)
+                now = _Witness(time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last))
+                witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe))
         yield _Weighed(time, keyframe, witnesses)
+
+
+def _is_mirrored(person: Detection, last: _Witness | None) -> bool:
+    if last is None or last.person.keypoints is None or person.keypoints is None:
+        return last is not None and last.is_mirrored
+    return last.is_mirrored == (with_sides_of(person.keypoints, last.person.keypoints) is person.keypoints)
 
 
 def _decided(weighed: Iterable[_Weighed], decide: _Decide, tuning: Tuning) -> Iterator[Keyframe]:
@@ -135,31 +169,77 @@ def _unexplained(person: Detection, keypoints: Float32Array) -> float:
 
 def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     if not (person := track[index].person).has_joints:
-        return _with_lasting_hands(person, track, index, cost)
-    is_outlier = max(each.evidence for each in track[index : index + 2]) <= _MISSED  # it agrees with neither neighbour
-    if (
-        is_outlier
-        or _is_flipped(track, index)
-        or not holds([each.evidence * each.seconds for each in track], index, cost)
-    ):
-        return _with_lasting_hands(without_joints(person), track, index, cost)
-    keypoints = np.array(person.keypoints)
-    points = np.array([0 * keypoints if each.person.keypoints is None else each.person.keypoints for each in track])
-    weights = np.array([each.seconds for each in track]) * points[:, BODY].any((1, 2))
-    for joint in _LIMBS:
-        is_seen = holds((weights * (4 * (points[:, joint, 2] - VISIBLE)).clip(-1, 1)).tolist(), index, cost / 2)
-        if seen := keypoints[joint, 2]:  # 0 if the silhouette contradicts it
-            keypoints[joint, 2] = max(seen, _CLEAR) if is_seen else min(seen, FAINT)
-    return replace(person, keypoints=keypoints)
-
-
-def _with_lasting_hands(person: Detection, track: Sequence[_Witness], index: int, cost: float) -> Detection:
-    """Without arms to confirm them, hands that are found only now and then are covered, but not drawn."""
-    if not person.hands or holds([each.seconds * (1 if each.person.hands else _MISSED) for each in track], index, cost):
         return person
-    keypoints = np.array(person.keypoints)
-    keypoints[:, 2] = keypoints[:, 2].clip(max=FAINT)
+    is_outlier = max(each.evidence for each in track[index : index + 2]) <= _MISSED  # it agrees with neither neighbour
+    lasts = holds([each.evidence * each.seconds for each in track], index, cost)
+    return person if lasts and not is_outlier and not _is_flipped(track, index) else without_joints(person)
+
+
+def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    head = _bridged_head(track, index, cost)
+    head = head if head is None or has_face(track[index].person) else _with_lasting_turn(head, track, index, cost)
+    return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
+
+
+def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    """Limbs that are found only now and then are covered, but not drawn. Those that are missed for a moment stay."""
+    if (person := track[index].person).keypoints is None:
+        return person
+    keypoints, points = person.keypoints.copy(), _with_same_sides(track, index)
+    seconds, has_joints = np.array([each.seconds for each in track]), points[:, BODY].any((1, 2))
+    has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
+    if not person.has_joints:
+        for hand, is_found in zip(HANDS, has_hands.T, strict=True):
+            if not holds(np.where(is_found, seconds, _MISSED * seconds).tolist(), index, 2 * cost):
+                keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
+        return replace(person, keypoints=keypoints)
+    evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
+    # In a close-up, a forearm that enters from below the frame is a guess, unless its hand is found.
+    rows, reach = track[index].rows, reach_of(keypoints)
+    is_close_up = reach > _CLOSE_UP * rows and keypoints[HIP : HIP + 2, 1].min() > rows
+    is_beyond = is_close_up & (points[:, ELBOW : ELBOW + 2, 1] > rows - _EDGE * reach)
+    evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
+    for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
+        seen = keypoints[joint, 2]
+        keypoints[joint, 2] = max(seen, _CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
     return replace(person, keypoints=keypoints)
+
+
+def _with_same_sides(track: Sequence[_Witness], index: int) -> Float32Array:
+    """The keypoints (n, 64, 4) of a track, with left and right as they are at an index; zeros where there are none."""
+    points = np.zeros((len(track), len(KEYPOINTS), 4), np.float32)
+    for each, witness in zip(points, track, strict=True):
+        if (own := witness.person.keypoints) is not None:
+            each[:] = own if witness.is_mirrored == track[index].is_mirrored else mirrored(own)
+    return points
+
+
+def _bridged_head(track: Sequence[_Witness], index: int, cost: float) -> Head | None:
+    """Somebody's head. In a short gap it lies between those before and after, if that place is covered."""
+    if (now := track[index]).person.head is not None:
+        return _head_of(now)
+    sides = track[:index][::-1], track[index + 1 :]
+    before, after = (next((each for each in side if each.person.head is not None), None) for side in sides)
+    if not (before and after and 0 < after.time - before.time < 3 * cost):
+        return None
+    first, second, share = _head_of(before), _head_of(after), (now.time - before.time) / (after.time - before.time)
+    head = Head(*(one + share * (two - one) for one, two in zip(first, second, strict=True)))
+    head = head._replace(eyes=1 if min(first.eyes, second.eyes) >= 0 else -1)
+    return head if _are_alike(first, second) and share_under(head, now.person, range(1, FRINGE + 1)) > 0.25 else None
+
+
+def _with_lasting_turn(head: Head, track: Sequence[_Witness], index: int, cost: float) -> Head:
+    """Nobody turns their head round for an instant. The pose network confuses front and back."""
+    front = 1 if holds([each.evidence * each.seconds for each in track], index, 2 * cost) else -1
+    agreeing = [each for each in track if front * each.evidence > 0]
+    if front * head.ahead_z <= _PROFILE or not agreeing:
+        return head
+    other = _head_of(min(agreeing, key=lambda each: abs(each.time - track[index].time)))
+    return head._replace(ahead_x=other.ahead_x, ahead_y=other.ahead_y, ahead_z=other.ahead_z)
+
+
+def _for_front(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:
+    return 0.0 if now.person.head is None else -_head_of(now).ahead_z * (_FACE if has_face(now.person) else 1)
 
 
 def _is_flipped(track: Sequence[_Witness], index: int) -> bool:

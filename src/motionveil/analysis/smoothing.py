@@ -27,7 +27,7 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .context import with_context
-from .persistence import persistent
+from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import Tuning
 
@@ -45,10 +45,10 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
     seconds = _REACH * tuning.keyframe_seconds
     keyframes = plausible(keyframes)
-    if is_live:  # the other steps would take five more seconds
+    if is_live:  # the other steps would take seven more seconds
         return starmap(_smoothed, with_context(keyframes, seconds))
     keyframes = persistent(keyframes, tuning)
-    keyframes = _with_jumps(starmap(_smoothed, with_context(keyframes, seconds)))
+    keyframes = _with_jumps(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
     return starmap(_with_vagueness, with_context(keyframes, _VAGUE_SECONDS))
 
 

@@ -73,13 +73,21 @@ def size_of_hand(hand: Float32Array) -> float:
     return float(max(np.linalg.norm(hand[a, :2] - hand[b, :2]) * factor for a, b, factor in sides))
 
 
+def mirrored(keypoints: Float32Array) -> Float32Array:
+    """Keypoints (64, 4) with left and right exchanged."""
+    return keypoints.take(np.r_[np.arange(BODY.stop) ^ 1, HANDS[1], HANDS[0]], 0)
+
+
 def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
     """Keypoints (64, 4) with left and right exchanged, if they then fit others better. Networks confuse sides."""
-    mirrored = keypoints[np.r_[np.arange(BODY.stop) ^ 1, HANDS[1], HANDS[0]]]
+    swapped = mirrored(keypoints)
     if keypoints[BODY].any() and other[BODY].any():
-        offsets = [(each - other)[BODY, :2] for each in (keypoints, mirrored)]
+        offsets = [(each - other)[BODY, :2] for each in (keypoints, swapped)]
         straight, crossed = (float(np.abs(each - each.mean(0)).sum()) for each in offsets)
-        return mirrored if crossed < 0.5 * straight else keypoints
+        # Seen from the side, limbs pass each other. Seen from the front, shoulders do not.
+        one, two = (each[SHOULDER, :2] - each[SHOULDER + 1, :2] for each in (keypoints, other))
+        is_reversed = one @ two < -0.25 * reach_of(keypoints) * reach_of(other)
+        return swapped if crossed < (1 if is_reversed else 0.5) * straight else keypoints
 
     def nearness(points: Float32Array) -> float:
         """Of hands to the other hands, or else to the other wrists."""
@@ -90,4 +98,4 @@ def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
         size = max(size_of_hand(each[hand]) for each in (points, other) for hand in HANDS) + 1
         return sum(max(0.0, 3 * size - float(np.hypot(*(a - b)[:2]))) for a, b in wrists if a.any() and b.any())
 
-    return mirrored if nearness(mirrored) > nearness(keypoints) else keypoints
+    return swapped if nearness(swapped) > nearness(keypoints) else keypoints
