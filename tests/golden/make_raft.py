@@ -19,13 +19,15 @@ import json
 import sys
 import zlib
 from collections.abc import Iterable, Mapping
+from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import av
 import numpy as np
+from av.video.reformatter import Interpolation
 
 from motionveil._core.types import Float32Array, UInt8Array
-from motionveil.video import open_source
 
 HERE = Path(__file__).parent
 STEP = 7
@@ -56,13 +58,11 @@ RANDOM_SIZES = ((136, 152), (131, 150))
 
 
 def read_pair(clips: Path, pair: Pair) -> tuple[UInt8Array, UInt8Array]:
-    """The two frames, (height, width, 3) uint8."""
-    found: dict[int, UInt8Array] = {}
-    with open_source(clips / pair.clip) as source:
-        for clip in source:
-            found |= {clip.start + i: frame for i, frame in enumerate(np.asarray(clip.frames))}
-            if pair.source in found and pair.target in found:
-                break
+    """The two frames, (height, width, 3) uint8. FFmpeg converts them, so that they do not change with our reader."""
+    flags = int(Interpolation.BILINEAR) | int(Interpolation.ACCURATE_RND) | int(Interpolation.FULL_CHR_H_INT)
+    with av.open(clips / pair.clip) as container:
+        frames = islice(container.decode(video=0), max(pair.source, pair.target) + 1)
+        found = [np.asarray(each.to_ndarray(format="rgb24", interpolation=flags), np.uint8) for each in frames]
     first, second = (found[i][: pair.height, : pair.width] for i in (pair.source, pair.target))
     return np.ascontiguousarray(first), np.ascontiguousarray(second)
 
