@@ -92,5 +92,5 @@ def test_a_hand_without_an_arm_comes_out_of_a_sleeve(part: str, has_sleeve: bool
 
 @pytest.mark.parametrize(("radius", "is_close_up"), [(25, True), (12, False)])
 def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) -> None:
-    beside, below = block("torso", head=Head(100, 55, radius, 0, 1, 0, 0, -1))[[55, 150], 150].any(1)
-    assert (beside, below) == (not is_close_up, True)
+    beside, below = block("torso", head=Head(100, 55, radius, 0, 1, 0, 0, -1))[[55, 150], 150]
+    assert (beside.any(), below.any()) == (not is_close_up, True)

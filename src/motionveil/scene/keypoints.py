@@ -75,7 +75,7 @@ def size_of_hand(hand: Float32Array) -> float:
 
 def mirrored(keypoints: Float32Array) -> Float32Array:
     """Keypoints (64, 4) with left and right exchanged."""
-    return keypoints.take(np.r_[np.arange(BODY.stop) ^ 1, HANDS[1], HANDS[0]], 0)
+    return np.concatenate([keypoints[np.arange(BODY.stop) ^ 1], keypoints[HANDS[1]], keypoints[HANDS[0]]])
 
 
 def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
