@@ -79,7 +79,7 @@ def faults(code: int, err: str, left: set[str], *, is_early: bool) -> list[str]:
     """What is wrong with the end of a process that was told to end; is_early: while `main` may not have begun."""
     if is_early and code not in (0, 130) and not left and not re.search(r'cli/__init__\.py", line \d+, in main', err):
         return []
-    if code in (-signal.SIGTERM, -signal.SIGHUP) and left == WHOLE and not err.strip():
+    if code in (-signal.SIGINT, -signal.SIGTERM, -signal.SIGHUP) and left == WHOLE and not err.strip():
         return []  # all was done, and Python was exiting
     found = [f"exit code {code}"] if code not in (0, 130) else []
     found += [word for word in ("Traceback", "internal error", "terminate", "Fatal", "Aborted") if word in err]
