@@ -3,7 +3,7 @@
 Each clip is analysed, rendered from its scene, and transcoded by FFmpeg, in turns; the medians are summed over all
 clips. --other adds a command, such as ``"deface {clip} -o {output}"``. --once adds one that is not repeated.
 
-With --jobs, clips are analysed by one worker, and by so many, as processes and on Ray, and are then rendered. Each
+With --jobs, clips are analysed and rendered by one worker, and by so many, as processes and on Ray, in turns. Each
 worker has one thread. The wall time is what counts, as the processor time of workers is not always included.
 """
 
@@ -57,19 +57,23 @@ def compare_commands(options: argparse.Namespace, folder: Path) -> None:
 
 
 def compare_workers(options: argparse.Namespace, folder: Path) -> None:
-    print(
-        "| | wall seconds | peak MB of a process | people | MB of the scene | its digest |\n|---|--:|--:|--:|--:|---|"
-    )
+    ways = ("--jobs 1", f"--jobs {options.jobs}", f"--jobs {options.jobs} --cluster local")
     for clip in options.clips:
-        for jobs in ("--jobs 1", f"--jobs {options.jobs}", f"--jobs {options.jobs} --cluster local"):
-            command = f"env MOTIONVEIL_THREADS=1 {ANALYSE} {jobs}"
-            _, wall, peak = np.median([measured(command, clip, folder) for _ in range(options.repeats)], 0)
-            with Scene.open(file := folder / "a.scene") as scene:
-                size = file.stat().st_size / 1e6
-                digest = hashlib.sha256(b"".join(map(encoded, scene.keyframes()))).hexdigest()[:8]
-                print(f"| {jobs} | {wall:.0f} | {peak:.0f} | {len(scene.tracks)} | {size:.1f} | {digest} |", flush=True)
-        _, wall, peak = measured(COMMANDS["render"], clip, folder)
-        print(f"| rendering | {wall:.0f} | {peak:.0f} | | | |")
+        medians = np.median([[_both_passes(each, clip, folder) for each in ways] for _ in range(options.repeats)], 0)
+        print("| wall seconds | analysis | rendering | both | speed-up |\n|---|--:|--:|--:|--:|")
+        for jobs, (analysis, rendering, both) in zip(ways, medians, strict=True):
+            print(f"| {jobs} | {analysis:.0f} | {rendering:.0f} | {both:.0f} | {medians[0, 2] / both:.2f} |")
+
+
+def _both_passes(jobs: str, clip: Path, folder: Path) -> tuple[float, float, float]:
+    """Wall seconds of the analysis, the rendering, and both. Prints what the scene holds."""
+    commands = (f"env MOTIONVEIL_THREADS=1 {COMMANDS[name]} {jobs}" for name in ("analyse", "render"))
+    analysis, rendering = (measured(each, clip, folder)[1] for each in commands)
+    with Scene.open(file := folder / "a.scene") as scene:
+        digest = hashlib.sha256(b"".join(map(encoded, scene.keyframes()))).hexdigest()[:8]
+        contents = f"{len(scene.tracks)} people, {file.stat().st_size / 1e6:.1f} MB, digest {digest}"
+    print(f"{clip.name} {jobs}: {analysis:.0f} s and {rendering:.0f} s; {contents}", flush=True)
+    return analysis, rendering, analysis + rendering
 
 
 def main() -> None:

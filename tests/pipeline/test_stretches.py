@@ -6,17 +6,14 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from dataclasses import replace
 from itertools import takewhile
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from motionveil import Scene, Window, Workers, analyse
 from motionveil._core.types import Clip
-from motionveil._core.worker_process import WorkerDiedError
 from motionveil.scene.storage import encoded
 from motionveil.video import VideoWriter, open_source
 
@@ -26,26 +23,6 @@ from .test_cluster import needs_ray
 
 def _contents(scene: Scene) -> list[tuple[int, bytes]]:
     return [(each.index, encoded(each)) for each in scene.keyframes()]
-
-
-@pytest.fixture
-def calls(monkeypatch: pytest.MonkeyPatch) -> list[object]:
-    """The spans that workers were asked for. They run in this process, and die at the first attempt of each."""
-    spans = list[object]()
-
-    class Flaky:
-        def __init__(self, function: Callable[..., Any], threads: int) -> None:
-            self.function, self.interrupt, self.close = function, lambda: None, lambda: None
-
-        def call(self, span: object, on_progress: object) -> Any:
-            spans.append(span)
-            if spans.count(span) == 1:
-                raise WorkerDiedError
-            return self.function(span, on_progress)
-
-    monkeypatch.setattr("motionveil._core.workers.WorkerProcess", Flaky)
-    monkeypatch.setattr("motionveil.pipeline.stretches.Networks", ColourNetworks)
-    return spans
 
 
 def test_numbers_carry_on_although_workers_die(

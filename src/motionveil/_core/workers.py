@@ -4,16 +4,20 @@ import importlib
 import logging
 import os
 import warnings
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
 from .concurrency import THREADS, cores, restored_signal_handlers, share_of_cores
 from .errors import DependencyError, MotionveilError, OptionError
 from .worker_process import WorkerDiedError, WorkerProcess
+
+_ATTEMPTS = 4  # of `Pool.map`, for a call whose worker dies
 
 
 @dataclass(frozen=True)
@@ -42,7 +46,8 @@ class Pool:
     """
 
     def __init__(self, function: Callable[..., Any], workers: Workers) -> None:
-        self._function, self._ray = function, _started_ray(workers) if workers.cluster else None
+        self._connection = ExitStack()
+        self._function, self._ray = function, self._connection.enter_context(connected(workers))
         available = int(self._ray.cluster_resources().get("CPU", 1)) if self._ray else cores()
         self.count = workers.count or available
         self._cores = max(1, min(available // self.count, share_of_cores(1)))
@@ -52,6 +57,17 @@ class Pool:
     def submit(self, argument: object, on_progress: Callable[..., object] = lambda *_: None) -> Future[Any]:
         """Start a call. Its result raises WorkerDiedError if the worker is lost. Ray reports no progress."""
         return self._threads.submit(self._call, argument, on_progress)
+
+    def map(self, arguments: Iterable[object]) -> Iterator[Any]:
+        """Yield the result for each argument, in their order. Few are held at once, and lost calls are repeated."""
+        calls = ((each, self.submit(each)) for each in arguments)
+        pending = deque(islice(calls, 2 * self.count))
+        while pending:
+            argument, future = pending.popleft()
+            for _ in range(_ATTEMPTS - 1):
+                future = self.submit(argument) if isinstance(future.exception(), WorkerDiedError) else future
+            pending += islice(calls, 1)
+            yield future.result()
 
     def _call(self, argument: object, on_progress: Callable[..., object]) -> Any:
         try:
@@ -75,16 +91,28 @@ class Pool:
         for worker in self._all:
             worker.close()
         self._threads.shutdown()
-        if self._ray:
-            self._ray.shutdown()
+        self._connection.close()
 
 
-def _started_ray(workers: Workers) -> Any:
+@contextmanager
+def connected(workers: Workers | None) -> Iterator[Any]:
+    """Ray, connected to the cluster of workers; None without one. Pools within the block share the connection."""
+    if workers is None or not workers.cluster:
+        yield None
+        return
     os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
     try:
         ray = importlib.import_module("ray")  # takes a second
     except ImportError as error:
         raise DependencyError("--cluster needs Ray: pip install 'motionveil[cluster]'") from error
+    with ExitStack() as stack:
+        if not ray.is_initialized():
+            _connect(ray, workers)
+            stack.callback(ray.shutdown)
+        yield ray
+
+
+def _connect(ray: Any, workers: Workers) -> None:
     place: dict[str, Any] = {"address": workers.cluster}
     if workers.cluster == "local":
         place |= {"num_cpus": max(cores(), workers.count or 1), "include_dashboard": False}
@@ -95,7 +123,6 @@ def _started_ray(workers: Workers) -> Any:
         reason = " ".join(str(error).split())[:200]
         remedy = "start one with 'ray start --head', or use --jobs without --cluster"
         raise OptionError(f"there is no Ray cluster at {workers.cluster} ({reason}); {remedy}") from error
-    return ray
 
 
 class _Actor:

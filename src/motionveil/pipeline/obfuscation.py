@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import secrets
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
@@ -16,7 +17,7 @@ from .._core.atomic_files import Transaction
 from .._core.concurrency import fork
 from .._core.errors import OptionError
 from .._core.types import Filler, VideoInfo
-from .._core.workers import Workers
+from .._core.workers import Workers, connected
 from ..rendering.compositor import Compositor, Explained, Obfuscator
 from ..rendering.selection import Where
 from ..scene.scene import Doubt
@@ -30,6 +31,7 @@ from .methods import Wanted, build_obfuscator, filler_for, where_in
 from .networks import Networks
 from .preview import Preview
 from .runner import OnProgress, Run, Window
+from .segments import Segments, seams_of
 
 _ANALYSIS = 0.75  # the share of the progress bar that the first of two passes takes
 _LISTED = 5  # moments to check in a message
@@ -71,7 +73,7 @@ class Options:
         networks: Networks that are loaded already.
         window: Which part of the source to read.
         encoding: How to encode the result.
-        workers: Analyse stretches of the video side by side.
+        workers: Analyse and render parts of the video side by side.
         overwrite: Replace an existing target.
         preview: Also write NAME.preview.* and NAME.sheet.png. Both show the original.
         record: Also write NAME.json with settings, versions and hashes, but never the seed.
@@ -175,9 +177,26 @@ def obfuscate_with(options: Options, source: str | Path | int, target: Path, on_
         # The writer comes first, so that it refuses its settings before any slow work.
         audio_from = None if isinstance(source, int) else source
         writer = outputs.enter_context(VideoWriter(target, run.info, encoding=encoding, audio_from=audio_from))
-        method, doubts = (options.obfuscator, []) if options.obfuscator else _method(options, source, run, outputs)
+        outputs.enter_context(connected(options.workers))  # once for both passes
+        if options.obfuscator:
+            method, doubts, seams = options.obfuscator, [], []
+        else:
+            wanted, scene = _scene(options, source, run, outputs)
+            method = _method(options, source, wanted, scene, run.info, outputs)
+            doubts = [] if scene is None or wanted.where.whole_frame else [*_doubts(scene, wanted.where, run.info)]
+            is_shared = (
+                options.workers and is_ours and not options.preview and Target.parse(target).takes_segments(encoding)
+            )
+            seams = seams_of(scene, wanted.where, options.window) if scene and is_shared else []
         preview = Preview(beside, run.info, doubts, outputs, overwrite=overwrite) if options.preview else None
-        _write(run, method, writer, preview)
+        if seams and scene and options.workers:
+            # Workers share a seed, so that figures keep their clothes.
+            seeded = replace(options, seed=secrets.randbits(128)) if options.seed is None else options
+            filler = seeded.filler_for(wanted.where, scene)
+            segments = Segments(source, wanted, filler, options.settings, options.window, run.info, target, encoding)
+            segments.write(scene, seams, options.workers, run, writer)
+        else:
+            _write(run, method, writer, preview)
         run.notices.add(*writer.notices, *_notices(source_name(source), run.info, encoding, doubts))
         seconds, finished = run.seconds, writer.finish()
         if preview is not None:
@@ -199,12 +218,12 @@ def obfuscate_with(options: Options, source: str | Path | int, target: Path, on_
     return Result(target, run.info, run.done, seconds, tuple(run.notices), tuple(doubts))
 
 
-def _method(options: Options, source: str | Path | int, run: Run, stack: ExitStack) -> tuple[Obfuscator, list[Doubt]]:
-    """The method for a source, from the given scene or from a first pass, and the moments to check."""
+def _scene(options: Options, source: str | Path | int, run: Run, stack: ExitStack) -> tuple[Wanted, Scene | None]:
+    """What to find in a source, and the scene that is given, or else that of a first pass if there can be one."""
     scene, window = options.scene, options.window
     scene = stack.enter_context(Scene.open(scene)) if isinstance(scene, str | Path) else scene
     wanted = Wanted.of(options.where or where_in(scene, hide=options.hide), options.library)
-    filler = options.filler_for(wanted.where, scene)
+    options.filler_for(wanted.where, scene)  # refuses its options before any slow work
     if scene is not None:
         check_scene(scene, source, wanted)
     elif wanted.labels and can_reread(source) and run.reader.rereadable:
@@ -212,17 +231,22 @@ def _method(options: Options, source: str | Path | int, run: Run, stack: ExitSta
         scene = stack.enter_context(analysis.run(None, options.loaded, options.workers, run.share_progress(_ANALYSIS)))
     if scene is not None:
         run.source_file.check()  # a scene must not be applied to a file that has replaced its own
-    method = build_obfuscator(
+    return wanted, scene
+
+
+def _method(
+    options: Options, source: str | Path | int, wanted: Wanted, scene: Scene | None, info: VideoInfo, stack: ExitStack
+) -> Obfuscator:
+    return build_obfuscator(
         wanted,
-        filler,
+        options.filler_for(wanted.where, scene),
         options.settings,
         scene=scene,
         networks=options.loaded,
-        info=run.info,
-        is_whole=window.end is None,
-        reread=lambda: iter(stack.enter_context(window.open(source, planar=True))),
+        info=info,
+        is_whole=options.window.end is None,
+        reread=lambda: iter(stack.enter_context(options.window.open(source, planar=True))),
     )
-    return method, [] if scene is None or wanted.where.whole_frame else [*_doubts(scene, wanted.where, run.info)]
 
 
 def _write(run: Run, method: Obfuscator, writer: VideoWriter, preview: Preview | None) -> None:

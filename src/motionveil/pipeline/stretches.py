@@ -5,7 +5,6 @@ Each stretch is analysed on its own, and they end at fixed times. So the scene i
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
@@ -16,7 +15,6 @@ from pathlib import Path
 
 from .._core.errors import InputError, NoFramesError
 from .._core.types import Clip, VideoInfo
-from .._core.worker_process import WorkerDiedError
 from .._core.workers import Pool, Workers
 from ..analysis.analyser import Analyser
 from ..analysis.tracking import Tracker, untracked
@@ -28,11 +26,11 @@ from .methods import Wanted
 from .networks import Networks
 from .runner import Run, Window
 
-__all__ = ["Workers", "record", "record_side_by_side"]
+__all__ = ["INDIVISIBLE", "Workers", "record", "record_side_by_side"]
 _SECONDS = 20.0  # of a stretch
 _EARLY = 1.234e-4  # seconds by which it ends early, so that rounding cannot put a frame on either side
 _BATCH = 4  # keyframes that are written at once
-_ATTEMPTS = 4  # for a stretch whose worker dies
+INDIVISIBLE = "the times of this video do not allow to divide it; omit `jobs` and `cluster`"
 
 
 @dataclass(frozen=True)
@@ -82,17 +80,7 @@ def record_side_by_side(
     ends = (_end_of_stretch(start) + index * _SECONDS for index in count())
     spans = pairwise(chain([start], takewhile(lambda time: time < float(info.duration or 0), ends), [inf]))
     with closing(Pool(_Stretches(source, wanted, settings, window), workers)) as pool:
-
-        def stretches() -> Iterator[list[bytes]]:
-            pending = deque((span, pool.submit(span)) for span in islice(spans, 2 * pool.count))
-            while pending:
-                span, future = pending.popleft()
-                for _ in range(_ATTEMPTS - 1):
-                    future = pool.submit(span) if isinstance(future.exception(), WorkerDiedError) else future
-                pending += ((span, pool.submit(span)) for span in islice(spans, 1))
-                yield from future.result()
-
-        yield from _joined(stretches(), scene, Tuning(hold=settings.hold))
+        yield from _joined(chain.from_iterable(pool.map(spans)), scene, Tuning(hold=settings.hold))
     if next(scene.keyframes(), None) is None:
         raise InputError(f"{source} has no frames in this part; choose an earlier start")
 
@@ -140,7 +128,7 @@ def _continued(last: Keyframe | None, stretch: Iterable[bytes], tracker: Tracker
     """The keyframes of a stretch after its first, which is the last one of the previous stretch, if there is one."""
     keyframes, index = (decoded(0, data) for data in stretch), -1 if last is None else last.index
     if last is not None and abs(next(keyframes, last).time - last.time) > 1e-4:
-        raise InputError("the times of this video do not allow to divide it; omit `jobs` and `cluster`")
+        raise InputError(INDIVISIBLE)
     for keyframe in keyframes:
         index += len(keyframe.times)
         yield tracker(untracked(replace(keyframe, index=index)))

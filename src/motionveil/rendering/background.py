@@ -23,7 +23,7 @@ _MEMORY, _TRUSTED = 25, 5  # in frames: the largest lead of a plate over other v
 _PARALLAX = 0.05  # motion of the camera over which a view loses its lead, relative to the short side
 # If this share of a frame is covered, its filling depends on a few pixels, and flickers unless it changes slowly.
 _CROWDED, _INERTIA = 0.4, 0.9
-_AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
+AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
 
 
 def canvas_of(frame: Picture) -> UInt8Array:
@@ -65,7 +65,7 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
     time, frame = next(frames, (np.inf, None))
     plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3), False
     for keyframe in (each for each in keyframes if each.time >= time - 1e-4):
-        if is_open and plate is not None and (keyframe.flows is None or keyframe.time > start + _AHEAD):
+        if is_open and plate is not None and (keyframe.flows is None or keyframe.time > start + AHEAD):
             yield plate
             is_open = False
         if plate is not None and keyframe.flows is not None and not is_open:

@@ -14,7 +14,7 @@ import threading
 import weakref
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import asdict, dataclass, field
 from math import inf
 from pathlib import Path
@@ -33,6 +33,12 @@ from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track
 
 VERSION = 3
 _APPLICATION = 0x4D56534E  # marks the database as a scene
+_MARKS = (
+    "PRAGMA page_size = 1024",
+    "PRAGMA auto_vacuum = FULL",
+    f"PRAGMA application_id = {_APPLICATION}",
+    f"PRAGMA user_version = {VERSION}",
+)
 _TABLES = (
     "CREATE TABLE keyframes (frame INTEGER PRIMARY KEY, time REAL NOT NULL, data BLOB NOT NULL)",
     "CREATE TABLE records (name TEXT, value TEXT NOT NULL)",
@@ -134,13 +140,7 @@ class Scene:
                 path.unlink(missing_ok=True)
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600))
             scene = cls(sqlite3.connect(path or "", check_same_thread=False), name, description)
-            marks = (
-                "PRAGMA page_size = 1024",
-                "PRAGMA auto_vacuum = FULL",
-                f"PRAGMA application_id = {_APPLICATION}",
-                f"PRAGMA user_version = {VERSION}",
-            )
-            scene._database.executescript(";".join([*marks, *_TABLES]))
+            scene._database.executescript(";".join([*_MARKS, *_TABLES]))
             with scene._database:
                 scene._write_record("description", asdict(description))
         return scene
@@ -186,6 +186,33 @@ class Scene:
                     ).fetchall()
                 index = row[0] + step
                 yield edited(decoded(*row), edits, {edit: decoded(0, data).detections[0] for edit, data in patches})
+
+    def keyframe_times(self) -> list[float]:
+        """The times of all keyframes, in seconds."""
+        with self._lock, _reading(self.name):
+            return [float(time) for (time,) in self._database.execute("SELECT time FROM keyframes ORDER BY time")]
+
+    def excerpt(self, start: float, end: float) -> bytes:
+        """All that is needed to render the frames between two times in seconds, with edits; see `of_excerpt`."""
+        with self._lock, _reading(self.name), closing(sqlite3.connect(":memory:")) as copy:
+            (first,) = self._row("SELECT coalesce(max(frame), 0) FROM keyframes WHERE time <= ?", start)
+            (last,) = self._row("SELECT coalesce(min(frame), ?) FROM keyframes WHERE time >= ?", inf, end)
+            copy.executescript(";".join([*_MARKS, *_TABLES]))
+            span = "WHERE frame BETWEEN :first AND :last"
+            for table, rows in (("keyframes", span), ("patches", span), ("records", ""), ("edits", "")):
+                for row in self._database.execute(f"SELECT * FROM {table} {rows}", {"first": first, "last": last}):
+                    copy.execute(f"INSERT INTO {table} VALUES ({','.join('?' * len(row))})", row)
+            copy.commit()
+            return copy.serialize()
+
+    @classmethod
+    def of_excerpt(cls, data: bytes) -> Self:
+        """Open the result of `excerpt`, in memory."""
+        database = sqlite3.connect(":memory:", check_same_thread=False)
+        database.deserialize(data)
+        scene = cls._read(database, "the scene")
+        scene._load_results()
+        return scene
 
     def edit(self, edit: Edit, patches: Mapping[int, Detection] | None = None) -> None:
         """Add an edit, in place of those that were undone. patches: see `Edit`. Raises OutputError."""

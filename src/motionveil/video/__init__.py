@@ -28,4 +28,4 @@ from .files import (
 from .metadata import Contents, StreamContents, Tag, read_contents
 from .reading import open_source, probe, read_picture
 from .source import Source
-from .writer import Target, VideoWriter, check_target
+from .writer import Segment, Target, VideoWriter, check_target, encode_segment

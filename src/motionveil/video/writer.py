@@ -11,12 +11,12 @@ import math
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from io import BytesIO
 from pathlib import Path
-from typing import Any, Self, cast
+from typing import Any, NamedTuple, Self, cast
 
 import av
 import cv2
@@ -87,6 +87,13 @@ class Target:
         """Whether the format stores colour at full resolution, unlike YUV 4:2:0."""
         is_picture = self.is_folder or self.is_still
         return is_picture or CODECS[choose(self.path, encoding)[0]].pixel_format != "yuv420p"
+
+    def takes_segments(self, encoding: Encoding) -> bool:
+        """Whether parts of the video can be encoded separately, see `encode_segment`."""
+        if self.is_folder or self.is_still or encoding.colours == "keep":
+            return False
+        codec, container = choose(self.path, encoding)
+        return codec in ("h264", "hevc", "vp9") and container.format != "avi"
 
     def check(self, sources: Iterable[str | Path | int], overwrite: bool) -> None:
         """Raise OutputError if the target is not writable, is a source, or exists without `overwrite`."""
@@ -260,6 +267,13 @@ class VideoWriter:
                 self._sink.write(frame, time)
                 self._count += 1
 
+    def append(self, segment: Segment) -> None:
+        """Add frames that another process has encoded. A file takes either these or those of `write`."""
+        assert isinstance(self._sink, Encoder)
+        with _as_output_errors(self._target.path):
+            self._sink.append(segment)
+        self._count += len(segment.packets)
+
     def finish(self) -> Path:
         """Complete the file, and return its temporary path. `commit` moves it to the target."""
         if not self._finished:
@@ -351,13 +365,13 @@ def with_alpha(pixels: UInt8Array, alpha: UInt8Array) -> UInt8Array:
 
 
 class _VideoFile:
-    """An output file, with the audio of one source and the tags of another."""
+    """An output file, with the audio of one source and the tags of another. path: None keeps it in memory."""
 
-    def __init__(self, path: Path, info: VideoInfo, container: Container) -> None:
+    def __init__(self, path: Path | None, info: VideoInfo, container: Container) -> None:
         self._info = info
         self._audio: AudioTracks | None = None
         options = {"fflags": "+bitexact", **container.options}
-        self.container = av.open(f"file:{path}", "w", format=container.format, options=options)
+        self.container = av.open(f"file:{path}" if path else BytesIO(), "w", format=container.format, options=options)
 
     def start(self, audio: str | Path | None, tags: str | Path | None, target: Path) -> list[str]:
         """Write the header, with audio and tags of these files, if given. Returns messages for the user."""
@@ -391,7 +405,14 @@ class Encoder(_VideoFile):
     """
 
     def __init__(
-        self, path: Path, info: VideoInfo, codec: str, container: Container, options: dict[str, str], *, deep: bool
+        self,
+        path: Path | None,
+        info: VideoInfo,
+        codec: str,
+        container: Container,
+        options: dict[str, str],
+        *,
+        deep: bool,
     ) -> None:
         if codec == "av1":
             os.environ.setdefault("SVT_LOG", "1")  # otherwise SVT-AV1 writes to the terminal
@@ -407,6 +428,7 @@ class Encoder(_VideoFile):
         self._durations: dict[int, int] = {}  # of the buffered frames, by timestamp
         self._last_packet: Packet | None = None
         self._first_dts: int | None = None
+        self._end = 0  # of the last frame that was encoded
         colours = info.colours if deep else None
         is_wide = colours is not None and (colours.primaries == BT2020 or colours.transfer in (PQ, HLG))
         self.stream = self._add_stream(options, colours, is_wide)
@@ -475,7 +497,7 @@ class Encoder(_VideoFile):
         assert self._held is not None
         self._held.duration = duration
         timestamp = cast(int, self._held.pts)
-        self._durations[timestamp] = duration
+        self._durations[timestamp], self._end = duration, timestamp + duration
         if self._audio is not None:
             self._audio.copy_until(timestamp * self._time_base)
         self._mux(self.stream.encode(self._held))
@@ -492,9 +514,25 @@ class Encoder(_VideoFile):
                     self.container.mux(self._last_packet)
                 self._last_packet = each
 
-    def finish(self) -> None:
-        """Flush the encoder and complete the file."""
-        assert self._held is not None
+    def append(self, segment: Segment) -> None:
+        """Add the packets of a segment."""
+        if segment.header != self.stream.codec_context.extradata:
+            raise OptionError("a worker encodes video differently: install the same versions on all machines")
+        for data, pts, dts, duration, is_keyframe in segment.packets:
+            packet, last = av.Packet(data), self._last_packet
+            # An encoder extrapolates its first decoding times, which overlap the last segment if the frame rate varies.
+            packet.dts = dts if last is None or last.dts is None else max(dts, last.dts + 1)
+            packet.stream, packet.time_base = self.stream, self._time_base
+            packet.pts, packet.duration, packet.is_keyframe = pts, duration, is_keyframe
+            self._end = max(self._end, pts + duration)
+            if self._audio is not None:
+                self._audio.copy_until(dts * self._time_base)
+            self._mux([packet])
+
+    def _flush(self) -> None:
+        """Encode the last frame, and those that the encoder holds back."""
+        if self._held is None:
+            return
         last = cast(int, self._held.pts)
         duration = self._gap
         if self._info.duration is not None:
@@ -504,19 +542,52 @@ class Encoder(_VideoFile):
                 duration = rest
         self._encode_held(duration)
         self._mux([*self.stream.encode(None), None])
+
+    def finish(self) -> None:
+        """Flush the encoder and complete the file."""
+        self._flush()
         packet = self._last_packet
         assert packet is not None
         if self._first_dts is None:
             packet.dts = packet.pts  # the only packet; not every encoder sets dts then
         elif self.container.format.name in ("mp4", "mov") and packet.dts is not None:
             # The length of such a track is the sum of its packet durations, and decoding times begin before 0.
-            packet.duration = max(packet.duration or 0, last + duration - packet.dts + min(self._first_dts, 0))
+            packet.duration = max(packet.duration or 0, self._end - packet.dts + min(self._first_dts, 0))
         self.container.mux(packet)
         if self._audio is not None:
-            self._audio.copy_until((last + duration) * self._time_base)
+            self._audio.copy_until(self._end * self._time_base)
         self.container.close()
-        if self._is_spherical:
+        if self._is_spherical and self._path:
             mark_spherical(self._path)
+
+
+class Segment(NamedTuple):
+    """Encoded frames. header: the codec's parameters. packets: data, pts, dts, duration, is_keyframe."""
+
+    header: bytes | None
+    packets: list[tuple[bytes, int, int, int, bool]]
+
+
+def encode_segment(
+    frames: Iterable[tuple[Any, Fraction]], target: Path, info: VideoInfo, encoding: Encoding
+) -> Segment:
+    """Encode frames with their times in memory, for the `VideoWriter` that has the same other arguments."""
+    (codec, container), packets = choose(target, encoding), []
+
+    class Recorder(Encoder):
+        def _mux(self, encoded: Sequence[Packet | None]) -> None:
+            for each in filter(None, encoded):
+                pts = cast(int, each.pts)
+                dts = pts if each.dts is None else min(each.dts, pts)
+                packets.append((bytes(each), pts, dts, self._durations.pop(pts), each.is_keyframe))
+
+    recorder = Recorder(None, info, codec, replace(container, options={}), encoding.options(codec), deep=False)
+    with closing(recorder), _as_output_errors(target):
+        recorder.start(None, None, target)
+        for frame, time in frames:
+            recorder.write(frame, time)
+        recorder._flush()
+        return Segment(recorder.stream.codec_context.extradata, packets)
 
 
 def _mastering_options(encoder: str, colours: Colours) -> dict[str, str]:
