@@ -24,12 +24,12 @@ from motionveil import (
 )
 from motionveil._core.types import UInt8Array
 from motionveil._core.worker_process import WorkerDiedError
-from motionveil.pipeline.segments import Segments
+from motionveil.pipeline.segments import Segments, seams_of
 from motionveil.rendering.selection import Pick
 from motionveil.scene.edits import Edit
 from motionveil.video import VideoWriter, encode_segment, open_source, probe
 
-from ..analysis.world import BLUE, RED, SIZE, ColourNetworks, film, written
+from ..analysis.world import BLUE, RED, SIZE, ColourNetworks, film, pixels_of, written
 from .test_cluster import needs_ray
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -167,3 +167,22 @@ def test_a_segment_of_another_encoder_is_refused(source: Path, tmp_path: Path) -
     segment = encode_segment([(film(1)[0], Fraction(0))], target, info, Encoding(speed="ultrafast"))
     with pytest.raises(OptionError, match="same versions"), VideoWriter(target, info) as writer:
         writer.append(segment)
+
+
+@pytest.mark.usefixtures("calls")
+@pytest.mark.parametrize("moment", [0, 1], ids=["at the start of a seam", "at its end"])
+def test_somebody_who_is_missed_for_a_moment_does_not_become_background(moment: int, tmp_path: Path) -> None:
+    source = written(tmp_path / "film.mkv", film(100, (RED, lambda t: min(60, 20 + 3 * t))))
+    with analyse(source, networks=ColourNetworks()) as scene:
+        time = seams_of(scene, Where(), Window(), probe(source))[0][moment]
+        scene.edit(Edit("remove", scene.tracks[1].key, start=time - 0.01, end=time + 0.01))
+        result = obfuscate_video(source, tmp_path / "a.mp4", scene=scene, filler="skeleton", workers=Workers(2))
+    assert pixels_of(_frames(result.target), RED).any((1, 2)).sum() == 1
+
+
+@pytest.mark.usefixtures("calls")
+def test_a_video_that_is_longer_than_its_header_says_is_complete(tmp_path: Path) -> None:
+    source = written(tmp_path / "film.mkv", film(100, (RED, lambda t: 20 + t)))
+    source.write_bytes(source.read_bytes().replace(b"00:00:04.0", b"00:00:02.0"))
+    assert probe(source).duration == 2
+    assert obfuscate_video(source, tmp_path / "a.mp4", networks=ColourNetworks(), workers=Workers(2)).num_frames == 100

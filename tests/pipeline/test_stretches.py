@@ -15,7 +15,7 @@ import pytest
 from motionveil import Scene, Window, Workers, analyse
 from motionveil._core.types import Clip
 from motionveil.scene.storage import encoded
-from motionveil.video import VideoWriter, open_source
+from motionveil.video import VideoWriter, open_source, probe
 
 from ..analysis.world import BLUE, RED, ColourNetworks, covered, film, pixels_of, written
 from .test_cluster import needs_ray
@@ -110,3 +110,32 @@ def test_twenty_kills_of_workers_and_drivers_lose_nothing(
     with Scene.open(scene) as result:
         assert [round(time / 5) for each in result.keyframes() for time in each.times] == [*range(64)]
         assert result.tracks
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="workers are found in /proc")
+def test_twenty_kills_while_rendering_lose_nothing(tmp_path: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
+    folder, chance = tmp_path_factory.mktemp("input"), random.Random(1)
+    source = _slowed(written(folder / "a.mkv", film(600, (RED, lambda t: t / 3))), folder / "a.mp4", 12, 600)
+    analyse(source, folder / "a.scene", networks=ColourNetworks()).close()
+    command = [
+        sys.executable,
+        "-m",
+        "motionveil",
+        "obfuscate",
+        str(source),
+        f"--scene={folder / 'a.scene'}",
+        "--jobs=2",
+    ]
+    for survives in [False] * 9 + [True] * 2:
+        with subprocess.Popen([*command, "-o", tmp_path / "a.mp4", "--overwrite"]) as driver:
+            while driver.poll() is None and not _workers_of(driver.pid):
+                time.sleep(0.1)
+            time.sleep(chance.uniform(0.1, 1.5))
+            os.kill(chance.choice(_workers_of(driver.pid)), signal.SIGKILL)
+            if not survives:
+                time.sleep(chance.uniform(0, 1))
+                driver.kill()
+        assert driver.returncode == (0 if survives else -signal.SIGKILL)
+        assert [probe(path).num_frames for path in tmp_path.glob("[!.]*")] == [600] * survives
+    assert [path.name for path in tmp_path.iterdir()] == ["a.mp4"]

@@ -187,7 +187,7 @@ def obfuscate_with(options: Options, source: str | Path | int, target: Path, on_
             is_shared = (
                 options.workers and is_ours and not options.preview and Target.parse(target).takes_segments(encoding)
             )
-            seams = seams_of(scene, wanted.where, options.window) if scene and is_shared else []
+            seams = seams_of(scene, wanted.where, options.window, run.info) if scene and is_shared else []
         preview = Preview(beside, run.info, doubts, outputs, overwrite=overwrite) if options.preview else None
         if seams and scene and options.workers:
             # Workers share a seed, so that figures keep their clothes.

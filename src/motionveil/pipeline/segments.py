@@ -44,11 +44,13 @@ class Seam(NamedTuple):
     end: float
 
 
-def seams_of(scene: Scene, where: Where, window: Window) -> list[Seam]:
+def seams_of(scene: Scene, where: Where, window: Window, info: VideoInfo) -> list[Seam]:
     """Where to divide a video. Nowhere if it is short, or if `where` must be checked against all of it."""
     is_timed = any(each.times != (None, None) for each in (*where.areas, *where.except_areas))
     times = [time for time in scene.keyframe_times() if (window.start or 0) <= time < (window.end or inf)]
     if is_timed or where.masks or where.keep or not times:
+        return []
+    if times[-1] >= (info.duration or inf):  # its header is wrong, so that seeking is unreliable
         return []
     seams, last = [], 0
     for time in np.linspace(times[0], times[-1], round((times[-1] - times[0]) / _SECONDS) + 1)[1:-1]:

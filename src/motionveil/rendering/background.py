@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from functools import reduce
+from itertools import islice
 
 import cv2
 import numpy as np
@@ -24,6 +25,9 @@ _PARALLAX = 0.05  # motion of the camera over which a view loses its lead, relat
 # If this share of a frame is covered, its filling depends on a few pixels, and flickers unless it changes slowly.
 _CROWDED, _INERTIA = 0.4, 0.9
 AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
+# A shot that is entered midway has no past to outvote somebody who is missed for a moment. So a place must be free for
+# this many keyframes, or frames, before it is first taken for background.
+_FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
 
 
 def canvas_of(frame: Picture) -> UInt8Array:
@@ -64,8 +68,12 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
     frames = ((float(time), frame) for clip in clips for time, frame in zip(clip.pts, clip.frames, strict=True))
     time, frame = next(frames, (np.inf, None))
     plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3), False
-    for keyframe in (each for each in keyframes if each.time >= time - 1e-4):
-        if is_open and plate is not None and (keyframe.flows is None or keyframe.time > start + AHEAD):
+    remaining = (each for each in keyframes if each.time >= time - 1e-4)
+    following, is_midway = [*islice(remaining, _FREE_KEYFRAMES - 1)], True
+    while following:
+        keyframe, *following = [*following, *islice(remaining, 1)]
+        is_midway &= keyframe.flows is not None
+        if is_open and plate is not None and (keyframe.flows is None or max(last, keyframe.time) > start + AHEAD):
             yield plate
             is_open = False
         if plate is not None and keyframe.flows is not None and not is_open:
@@ -80,7 +88,8 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             if time - last < _STEP:
                 continue
         room = 2.5 * margin * min(keyframe.grid) + 3
-        hidden = cells_of(keyframe.detections, keyframe.grid, range(1, FRINGE + 1), room)
+        soon = (each for other in following if is_midway for each in other.detections)
+        hidden = cells_of([*keyframe.detections, *soon], keyframe.grid, range(1, FRINGE + 1), room)
         if plate is None or keyframe.flows is None:
             image = canvas_of(frame)
             plate = _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
@@ -88,7 +97,7 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
         else:
             later = _warped(_seen(canvas_of(frame), hidden, np.zeros_like(plate)), np.linalg.pinv(matrix))
             cv2.copyTo(later, ((plate[..., 3] < later[..., 3]) & _agree(plate, later)).view(np.uint8), plate)
-            last = time if plate[::4, ::4, 3].min() < 255 else np.inf
+            last = time if plate[::4, ::4, 3].min() < 255 else np.inf  # a complete plate is yielded at once
     if is_open and plate is not None:
         yield plate
 
@@ -112,6 +121,7 @@ class CleanPlate:
         self._plate: UInt8Array | None = None
         self._last: tuple[UInt8Array, Mask] | None = None  # the last result, and what was filled in it
         self._leads = np.zeros((1, 1), np.float32)  # by square, in frames
+        self._free: UInt8Array | None = None  # by cell, in frames; None unless the shot was entered midway
 
     def __call__(
         self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, forget: Mask
@@ -124,7 +134,7 @@ class CleanPlate:
         plate, size, unseen = self._plate, (image.shape[0], image.shape[1]), hidden
         if plate is None or flow is None:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
-            self._last = None
+            self._last, self._free = None, None if flow is None else np.zeros(hidden.shape, np.uint8)
             self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
         else:
             if (motion := _camera_flow(flow, hidden)) is not None:
@@ -135,6 +145,10 @@ class CleanPlate:
                     self._last = _warped(self._last[0], _matrix(motion, size)), cells
                 self._leads *= np.exp(-np.abs(motion).max() / min(motion.shape[:2]) / _PARALLAX)
             unseen = hidden | _moving(flow, hidden.shape)  # what passes by is no background
+        if self._free is not None:
+            self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~hidden
+            is_new = imaging.dilate(imaging.resize_map(cv2.extractChannel(plate, 3), hidden.shape) < 255, 1)
+            unseen = unseen | (is_new & (self._free < _FREE_FRAMES))
         if forget.any():
             plate[imaging.resize_map(imaging.dilate(forget, 4).view(np.uint8), size) > 0] = 0
         filled = fill(image, hidden, plate) if hidden.any() else image.copy()
