@@ -137,5 +137,5 @@ def test_twenty_kills_while_rendering_lose_nothing(tmp_path: Path, tmp_path_fact
                 time.sleep(chance.uniform(0, 1))
                 driver.kill()
         assert driver.returncode == (0 if survives else -signal.SIGKILL)
-        assert [probe(path).num_frames for path in tmp_path.glob("[!.]*")] == [600] * survives
-    assert [path.name for path in tmp_path.iterdir()] == ["a.mp4"]
+        assert [probe(path).num_frames for path in tmp_path.glob("[!.]*.mp4")] == [600] * survives
+    assert {path.name for path in tmp_path.iterdir()} == {"a.mp4", "a.mp4.json"}
