@@ -12,7 +12,10 @@ import pytest
 from scripts.fidelity import frames_at
 
 from motionveil._core.types import UInt8Array
+from motionveil.analysis.landmarks import Finder, with_landmarks
 from motionveil.analysis.people import PeopleFinder
+from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.scene.keypoints import VISIBLE, WRIST
 from motionveil.scene.scene import grid_of, union
 
 pytestmark = pytest.mark.data
@@ -73,3 +76,22 @@ print(result[45, 60].max(), result[88, 5].min() > 80)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.split() == ["0", "True"]
+
+
+def test_thin_raised_arms_are_covered(finder: PeopleFinder, data_dir: Path) -> None:
+    frame = frames_at(data_dir / "clips" / "pexels_gym.mp4", [28])[28]
+    thorough, opinion = finder.find(frame)
+    for people in (thorough, finder.find(frame, opinion=opinion)[0]):
+        covered = union(people, opinion.grid)
+        assert covered[25, 95]  # the teacher's elbow
+        assert covered[35:65, 503:523].any()  # a hand in the last row
+        assert not covered[:30, 260:340].any()
+
+
+def test_neighbours_do_not_cost_somebody_an_arm(finder: PeopleFinder, data_dir: Path) -> None:
+    frame = frames_at(data_dir / "clips" / "pexels_gym.mp4", [8])[8]
+    people = with_landmarks(finder(frame), Finder.of(frame, LandmarkEstimator()))
+    teacher = max(people, key=lambda each: np.count_nonzero(each.within((140, 100, 180, 180))))
+    wrists = np.array(teacher.keypoints)[WRIST : WRIST + 2]
+    assert wrists[:, 2].min() >= VISIBLE
+    assert np.ptp(wrists[:, 0]) > 140

@@ -100,7 +100,7 @@ def test_nobody_turns_over_for_an_instant() -> None:
     people = [replace(walker(), cells=np.full((140, 60), TORSO + 1, np.uint8)) for _ in range(11)]
     assert people[5].keypoints is not None
     people[5].keypoints[HIP : HIP + 2, 1] = 0
-    assert [each.has_joints for each in decided(people)] == [index != 5 for index in range(11)]
+    assert [np.array(each.keypoints)[HIP, 1] for each in decided(people)] == [100] * 11
 
 
 def test_an_arm_does_not_blink_and_a_doubtful_one_stays_covered() -> None:
@@ -192,3 +192,24 @@ def test_a_forearm_from_below_the_frame_needs_a_hand(elbow: float, has_hand: boo
     keypoints[HANDS[0]] = has_hand
     people = calmed([replace(walker(), keypoints=keypoints) for _ in range(11)])
     assert (np.array(people[5].keypoints)[WRIST, 2] >= VISIBLE) == is_drawn
+
+
+@pytest.mark.parametrize(
+    ("found", "kept"),
+    [
+        ("jjjjj.....jjjjj", "jjjjjjjjjjjjjjj"),
+        ("jjjjj..........jjjjj", "jjjjj..........jjjjj"),
+        ("jjjjjeeeeejjjjj", "jjjjj.....jjjjj"),
+        (".......jj.......", "................"),
+    ],
+)
+def test_joints_neither_vanish_nor_appear_for_an_instant(found: str, kept: str) -> None:
+    """e: the silhouette is elsewhere."""
+    kinds = {"j": walker(), ".": replace(walker(), keypoints=None), "e": replace(walker(left=90), keypoints=None)}
+    assert "".join(".j"[each.has_joints] for each in calmed([replace(kinds[each]) for each in found])) == kept
+
+
+@pytest.mark.parametrize(("length", "stays"), [(1, True), (5, False)])
+def test_a_head_stays_if_the_mask_lacks_it_only_for_an_instant(length: int, stays: bool) -> None:
+    people = [replace(standing(), top=60, head=None) if 5 <= index < 5 + length else standing() for index in range(15)]
+    assert (calmed(people)[5].head is not None) == stays

@@ -71,3 +71,15 @@ def test_nobody_is_divided_from_their_own_head() -> None:
     first, second = keyframes_of([replace(body, top=body.top + 25, cells=body.cells[25:]), body])
     *_, last = separated([replace(first, detections=(*first.detections, behind)), second], Tuning())
     assert last.detections == (body,)
+
+
+@pytest.mark.parametrize(("x", "counts"), [(72, [1, 0]), (95, [0, 1]), (170, [0, 0])])
+def test_a_hand_in_front_of_a_neighbour_goes_to_its_wrist(x: int, counts: list[int]) -> None:
+    owner, neighbour = standing(), replace(standing(), left=80, track=2, head=None)
+    assert owner.keypoints is not None
+    assert neighbour.keypoints is not None
+    neighbour.keypoints[BODY, 0] += 40
+    owner.keypoints[HANDS[0]], neighbour.keypoints[HANDS[0]] = 0, (x, 90, 1, 0)
+    (keyframe,) = plausible([replace(keyframes_of([owner])[0], detections=(owner, neighbour))])
+    assert [len(each.hands) for each in keyframe.detections] == counts
+    assert keyframe.detections[1].within((x, 90, x + 1, 91)).all()

@@ -67,3 +67,28 @@ def test_a_head_keeps_its_face_while_it_stays_in_place() -> None:
     head = [*smoothed(keyframes_of(people), Tuning())][10].detections[0].head
     assert head is not None
     assert Head(*head).eyes >= 0
+
+
+@pytest.mark.parametrize(("number", "width"), [(0, 90), (2, 60)])
+def test_a_shoulder_that_is_found_on_its_own_is_still_drawn_unless_it_is_somebody_else(number: int, width: int) -> None:
+    piece = replace(person(width=30), left=100, track=2, number=number)
+    keyframes = keyframes_of([replace(person(width=90), number=1) for _ in range(25)])
+    for index in range(7, 18):
+        keyframes[index] = replace(keyframes[index], detections=(replace(person(), number=1), replace(piece)))
+    assert [*smoothed(keyframes, Tuning())][12].detections[0].silhouette.sum() == 100 * width
+
+
+@pytest.mark.parametrize(("top", "rows"), [(60, 100), (135, 70)])
+def test_a_piece_is_drawn_only_if_it_connects_head_and_legs(top: int, rows: int) -> None:
+    ends, piece = replace(person(), number=1), replace(person(), top=top, cells=person().cells[:30], track=2)
+    ends.cells[20:50] = 0
+    (keyframe,) = smoothed([replace(keyframes_of([ends])[0], detections=(ends, piece))], Tuning())
+    assert keyframe.detections[0].silhouette.sum() == 60 * rows
+
+
+def test_a_doubtful_piece_that_continues_a_hand_is_covered_but_not_drawn() -> None:
+    keyframes = keyframes_of([*[person(HAND, HANDS[0])] * 5, replace(person(LEG), score=0.2)])
+    *_, last = summarise(keyframes, summaries := dict[int, Summary](), Tuning())
+    (piece,) = numbered(last, resolve(summaries, Tuning()), Tuning()).detections
+    assert piece.cells.all()
+    assert not piece.silhouette.any()

@@ -50,3 +50,14 @@ def test_the_filling_of_a_crowded_frame_changes_slowly_except_at_a_cut() -> None
         for level, flow in ((50, None), (200, still), (200, None))
     )
     assert first < second < first + (third - first) / 5
+
+
+def test_a_glimpse_of_somebody_does_not_become_background() -> None:
+    frames, hidden = np.full((41, 160, 160, 3), 100, np.uint8), np.zeros((160, 160), bool)
+    frames[:, 70:90, 70:90], hidden[60:100, 60:100], nothing = 220, True, np.zeros_like(hidden)
+    person, still = Detection(60, 60, np.ones((40, 40), np.uint8), 0.9), np.zeros((20, 32, 32, 2), np.float32)
+    keyframes = [Keyframe(n, (n / 25,), still if n else None, nothing, (person,) * (n != 20)) for n in (0, 20, 40)]
+    (future,), plate = future_plates(clips_of(frames), keyframes, 0.0), CleanPlate()
+    for index, frame in enumerate(frames):
+        filled = plate(frame, hidden & (index != 20), still[0] if index else None, future, nothing)
+        assert index == 20 or filled.max() < 105

@@ -10,6 +10,7 @@ import pytest
 from motionveil._core.types import Silhouette
 from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.layers import Stroke, limbs
+from motionveil.scene.keypoints import KEYPOINTS, Head
 
 SIDE = 200
 
@@ -56,3 +57,20 @@ def test_nothing_dissolves_across_a_cut() -> None:
     first, second, third = film([disc(1.0), None, disc(1.0)], cuts=(0, 1, 2))
     assert not second.any()
     assert np.array_equal(first, third)
+
+
+def test_no_sharp_hand_floats_on_a_vague_figure() -> None:
+    body, hand = disc(1.0), limbs([[Stroke([100 + 100j, 101 + 100j], [12, 12])]], (0, 0, 0), 1.0, (48, 192))
+    (row,) = film([body._replace(layers=[*body.layers, hand])])
+    assert row[100] < 60
+    assert np.abs(np.diff(row[80:120])).max() < 50
+
+
+def test_a_dissolve_shows_one_head() -> None:
+    def with_head(x: int, keypoints: np.ndarray | None) -> Figure:
+        person = disc().person._replace(head=np.array(Head(x, 100, 10, 0, 1, 0, 0, -1)), keypoints=keypoints)
+        head = limbs([[Stroke([x + 100j, x + 101j], [10, 10])]], (255, 255, 255), 1.0, (48, 192))
+        return Figure(person, [*disc().layers, head])
+
+    rows = film([with_head(30, None), with_head(170, np.ones((len(KEYPOINTS), 4)))])
+    assert (rows[:, [30, 170]] > 0).tolist() == [[True, False], [False, True]]

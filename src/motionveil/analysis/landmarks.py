@@ -43,6 +43,8 @@ _BODY_SIZE = 24  # in pixels, from which people get joints
 _FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get landmarks
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
+_FADED = 0.7  # contrast that neighbours lose; the rest shows an arm that was wrongly given to them
+_CLEAR, _LARGE, _LEGS = 0.7, 0.4, 0.15  # least score, relative length and share of legs of somebody in plain view
 _TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
 _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a head
 _FACE = 11  # the number of joints of the pose network that lie in the face
@@ -80,7 +82,7 @@ def _with_faces(
     A face that lies in nobody's silhouette is somebody whom the other networks missed. One that may be either of two
     people's stays both of theirs.
     """
-    people, outlines = [*people], [_outline(face, grid) for face in faces]
+    people, outlines = [*people], [outline_of_hand(face, grid) for face in faces]
     shared, affinity = np.zeros((2, len(faces), len(people)))
     for (row, outline), (column, person) in product(enumerate(outlines), enumerate(people)):
         inside, head = outline[slices(person.box)], has_values(person.cells, HEAD)
@@ -104,7 +106,8 @@ def _with_faces(
     return people, {column: _head_of_face(faces[row]) for row, column in owners.items()}
 
 
-def _outline(points: Float32Array, grid: tuple[int, int]) -> Mask:
+def outline_of_hand(points: Float32Array, grid: tuple[int, int]) -> Mask:
+    """The convex hull of landmarks (21, 2 or more) on a grid of (rows, columns)."""
     outline = np.zeros(grid, np.uint8)
     cv2.fillConvexPoly(outline, cv2.convexHull(np.rint(points[:, :2]).astype(np.int32)), 1)
     return outline.view(bool)
@@ -166,7 +169,7 @@ class Finder:
             if max(shares) >= 0.5 and len(own := hands[int(np.argmax(shares))]) < 2:
                 own.append(hand)
             elif max(shares) < 0.5 and (
-                new := cropped(_outline(hand, self.grid) * np.uint8(FRINGE), whole(self.grid), 0.3)
+                new := cropped(outline_of_hand(hand, self.grid) * np.uint8(FRINGE), whole(self.grid), 0.3)
             ):
                 people, hands = [*people, new], [*hands, []]
         return people, hands
@@ -208,12 +211,29 @@ class Finder:
         """Yield joints (35, 4) that lie on somebody, and the results of `_refined`. head: its cells (n, 2)."""
         squares, has_tried = _body_squares(person, head, self.grid), False
         with_limbs = reduce(united, (each for each in others if may_be_limb(each, person)), person)
+        finder = self._focused_on(person, others)
         while squares:
-            joints, confidence, _ = pose = self.pose(square := squares.pop(0))
+            joints, confidence, _ = pose = finder.pose(square := squares.pop(0))
             if confidence > 0.5 and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], with_limbs) >= _FITTING:
                 yield joints, *self._refined(person, others, pose, square)
             if confidence > 0.5 and not squares and not has_tried:
                 squares, has_tried = [proposed_square(joints)], True
+
+    def _focused_on(self, person: Detection, others: Sequence[Detection]) -> Finder:
+        """The finder for an image in which somebody's neighbours are faint. The pose network expects one person."""
+        # For somebody who is seen only in part, it would make up the rest where the neighbours were.
+        is_whole = (person.cells == _LEG_PART).sum() >= _LEGS * person.silhouette.sum()
+        if not (is_whole and person.score >= _CLEAR and max(person.cells.shape) >= _LARGE * min(self.grid)):
+            return self
+        box = grown(person.box, max(person.cells.shape) // 2, self.grid) or person.box
+        near = [each.within(box) for each in others if has_values(each.cells, HEAD).any()]  # or it may be a limb
+        if not (mask := np.any([has_values(each, range(1, FRINGE)) for each in near], 0)).any():
+            return self
+        image, (left, top, right, bottom) = self.image.copy(), (round(self.scale * each) for each in box)
+        inside = image[top:bottom, left:right]
+        fading = imaging.resize_map(imaging.smooth(mask * np.float32(_FADED), 1.5), inside.shape)
+        cv2.blendLinear(cv2.add(np.zeros_like(inside), cv2.mean(inside)), inside, fading, 1 - fading, inside)
+        return replace(self, image=image)
 
     def with_hand_again(self, people: Sequence[Detection], last: Float32Array) -> list[Detection]:
         """Look for a hand where it just was, at (21, 4), and give it to the person on whom it lies."""

@@ -10,7 +10,7 @@ from itertools import product
 import numpy as np
 
 from .. import imaging
-from .._core.types import Float32Array, Mask, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
 from ..networks.dinov2 import PATCH, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
@@ -52,6 +52,8 @@ _CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segment
 _FAINT = 0.3  # bound from which a cell beside somebody uncertain is covered
 _APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
+_ARMS = [BODY_PARTS.index(name) for name in ("hand", "arm")]
+_THIN = 0.08  # their cosine, and the bound of DINOv2, from which a cell is covered
 _PART, _HEAD_GAIN = 0.35, 1.5  # cosine from which the segmenter names the part, and the factor in favour of heads
 
 
@@ -275,6 +277,9 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
     cosines = found.parts * np.where(np.isin(np.arange(1, FRINGE), HEAD), np.float32(_HEAD_GAIN), np.float32(1))
     parts = imaging.resize_map(np.where(cosines.max(2) >= _PART, 1 + cosines.argmax(2), 0).astype(np.uint8), shape)
     parts, patch = np.where(parts, parts, local.parts), (opinion.person.size / PATCHES) ** 0.5
+    # A thin arm fills only part of a cell of either network. The parts are finer, and tell it from a ball or a bag.
+    arms = imaging.resize_map(found.parts[..., _ARMS].max(2), shape)
+    is_arm = (arms >= _THIN) & (local.bound >= _THIN) & (person >= _OWNED)
     for score, whole_share in zip(found.boxes[:, 4].tolist(), shares, strict=True):
         is_possible = whole_share >= strongest / 2
         near = imaging.box_of(is_possible)
@@ -288,6 +293,7 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
             # DINOv2 adds to the score as far as it agrees, and takes from it as far as it is trusted.
             agreement = float((second * own).sum() / (own.sum() + 1e-6))
             score += (1 - score) * agreement**2 / 2 - score * float(trust.mean()) * (1 - agreement) ** 2
+            fringe |= (score >= _CERTAIN) & (share >= strongest[near]) & is_arm[near]
             cells = np.where(silhouette, parts[near], fringe * np.uint8(FRINGE))
             origin = window[0] + near[1].start, window[1] + near[0].start, 0, 0
             people += _apart(cells, origin, score) if score >= _LEAST else ()

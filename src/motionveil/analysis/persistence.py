@@ -87,6 +87,7 @@ def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
 
 def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield keyframes in which no limb or head vanishes or turns round for an instant. It follows smoothing."""
+    keyframes = _decided(_weighed(keyframes, _for_front, tuning), _bridged, tuning)
     return _decided(_weighed(keyframes, _for_front, tuning), _unblinking, tuning)
 
 
@@ -175,9 +176,45 @@ def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> 
     return person if lasts and not is_outlier and not _is_flipped(track, index) else without_joints(person)
 
 
+def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    """In a short gap, joints and the head lie between those before and after, if that place is covered."""
+    person, head = track[index].person, _bridged_head(track, index, cost)
+    if gap := _gap(track, index, [each.person.has_joints for each in track], cost):
+        first, now, second = _with_same_sides(track, index)[[gap[0], index, gap[1]]]
+        first, second = first[BODY], with_sides_of(second, first)[BODY]
+        now[BODY] = first + gap[2] * (second - first)
+        person = replace(person, keypoints=now) if _fits(now[BODY], first, second, person) else person
+    return replace(person, head=None if head is None else np.array(head, np.float32))
+
+
+def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: float) -> tuple[int, int, float] | None:
+    """If something is missing for a short time: the indices before and after, and how much of that time has passed."""
+    found = np.flatnonzero(is_found)
+    if is_found[index] or not 0 < (place := np.searchsorted(found, index)) < len(found):
+        return None
+    before, after = found[place - 1 : place + 1].tolist()
+    seconds = track[after].time - track[before].time
+    return (before, after, (track[index].time - track[before].time) / seconds) if 0 < seconds < 3 * cost else None
+
+
+def _fits(between: Float32Array, first: Float32Array, second: Float32Array, person: Detection) -> bool:
+    """Whether joints (22, 4) are covered, and between two poses that are alike. Between others they would collapse."""
+    one, two = (each[:, :2] - each[:, :2].mean(0) for each in (first, second))
+    seen = between[between[:, 2] >= VISIBLE, :2].astype(int).tolist()
+    covered = sum(person.within((x - 2, y - 2, x + 3, y + 3)).any() for x, y in seen)
+    return bool(np.linalg.norm(one - two) < 0.4 * np.linalg.norm(one + two) and covered > 0.6 * len(seen))
+
+
+def _lasts(track: Sequence[_Witness], index: int, has: Callable[[Detection], bool], cost: float) -> bool:
+    """Whether somebody has something for more than an instant."""
+    return holds([each.seconds * (1 if has(each.person) else _MISSED) for each in track], index, 0.7 * cost)
+
+
 def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection:
-    head = _bridged_head(track, index, cost)
-    head = head if head is None or has_face(track[index].person) else _with_lasting_turn(head, track, index, cost)
+    person = track[index].person
+    lasts = has_face(person) or _lasts(track, index, lambda each: each.head is not None, cost)
+    head = _head_of(track[index]) if person.head is not None and lasts else None
+    head = head if head is None or has_face(person) else _with_lasting_turn(head, track, index, cost)
     return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
 
 
@@ -188,11 +225,12 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     keypoints, points = person.keypoints.copy(), _with_same_sides(track, index)
     seconds, has_joints = np.array([each.seconds for each in track]), points[:, BODY].any((1, 2))
     has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
-    if not person.has_joints:
+    if not (person.has_joints and _lasts(track, index, lambda each: each.has_joints, cost)):
+        keypoints[BODY] = 0
         for hand, is_found in zip(HANDS, has_hands.T, strict=True):
             if not holds(np.where(is_found, seconds, _MISSED * seconds).tolist(), index, 2 * cost):
                 keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
-        return replace(person, keypoints=keypoints)
+        return replace(person, keypoints=keypoints if keypoints.any() else None)
     evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
     # In a close-up, a forearm that enters from below the frame is a guess, unless its hand is found.
     rows, reach = track[index].rows, reach_of(keypoints)
@@ -215,17 +253,17 @@ def _with_same_sides(track: Sequence[_Witness], index: int) -> Float32Array:
 
 
 def _bridged_head(track: Sequence[_Witness], index: int, cost: float) -> Head | None:
-    """Somebody's head. In a short gap it lies between those before and after, if that place is covered."""
-    if (now := track[index]).person.head is not None:
-        return _head_of(now)
-    sides = track[:index][::-1], track[index + 1 :]
-    before, after = (next((each for each in side if each.person.head is not None), None) for side in sides)
-    if not (before and after and 0 < after.time - before.time < 3 * cost):
-        return None
-    first, second, share = _head_of(before), _head_of(after), (now.time - before.time) / (after.time - before.time)
-    head = Head(*(one + share * (two - one) for one, two in zip(first, second, strict=True)))
-    head = head._replace(eyes=1 if min(first.eyes, second.eyes) >= 0 else -1)
-    return head if _are_alike(first, second) and share_under(head, now.person, range(1, FRINGE + 1)) > 0.25 else None
+    """See `_bridged`. A head without a face is a gap between two with one."""
+    person = track[index].person
+    for least in (0, -np.inf):
+        is_found = [each.person.head is not None and _head_of(each).eyes >= least for each in track]
+        if gap := _gap(track, index, is_found, cost):
+            first, second, share = _head_of(track[gap[0]]), _head_of(track[gap[1]]), gap[2]
+            head = Head(*(one + share * (two - one) for one, two in zip(first, second, strict=True)))
+            is_instant = track[gap[1]].time - track[gap[0]].time < cost  # then the mask is wrong, if it lacks the head
+            if _are_alike(first, second) and (is_instant or share_under(head, person, range(1, FRINGE + 1)) > 0.25):
+                return head._replace(eyes=1 if least == 0 else -1)
+    return None if person.head is None else _head_of(track[index])
 
 
 def _with_lasting_turn(head: Head, track: Sequence[_Witness], index: int, cost: float) -> Head:

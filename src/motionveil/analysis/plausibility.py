@@ -8,11 +8,13 @@ from dataclasses import replace
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import BODY, SHOULDER, Head
-from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values
-from .landmarks import with_head
+from ..scene.keypoints import BODY, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of
+from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
+from .landmarks import outline_of_hand, with_head
 
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
+_AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
+_SURE = 0.85  # confidence from which a wrist overrules a hand
 _CROWN = 1.6  # width of the top of a head, in its radii
 _SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to the root of their area
 _ON_PARTS = 0.3  # least share of a head that lies on the parts of one
@@ -24,7 +26,7 @@ def plausible(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Yield keyframes in which people have a head if their parts show one, and no impossible landmarks."""
     for keyframe in keyframes:
         people = (_in_one_piece(within_frame(with_outstanding_head(with_head(each)))) for each in keyframe.detections)
-        yield replace(keyframe, detections=tuple(people))
+        yield replace(keyframe, detections=_with_own_hands([*people], keyframe.grid))
 
 
 def share_under(head: Head, person: Detection, parts: Iterable[int] = range(1, FRINGE)) -> float:
@@ -77,6 +79,32 @@ def _in_one_piece(person: Detection) -> Detection:
         return person
     neck = person.keypoints[SHOULDER : SHOULDER + 2, :2].mean(0) - person.head[:2]
     return without_joints(person) if np.linalg.norm(neck) > _NECK * Head(*person.head).radius else person
+
+
+def _with_own_hands(people: Sequence[Detection], grid: tuple[int, int]) -> tuple[Detection, ...]:
+    """A hand belongs to the wrist at which it is, not to whom it is in front of. It stays in their cover, too."""
+    changed = dict[Detection, Detection]()
+    points = {each: each.keypoints.copy() for each in people if each.keypoints is not None}
+    wrists = [(each, side) for each in points for side in (0, 1) if points[each][WRIST + side, 2] >= VISIBLE]
+    hands = {(each, side): points[each][HANDS[side]].copy() for each in points for side in (0, 1)}
+    moves = []
+    for (person, side), hand in ((key, each) for key, each in hands.items() if each.any()):
+        distances = {
+            (each, own): np.linalg.norm(points[each][WRIST + own, :2] - hand[0, :2]) / reach_of(points[each])
+            for each, own in wrists
+        }
+        near = sorted((key for key, each in distances.items() if each < _AT_WRIST), key=lambda key: distances[key])
+        is_astray = points[person][WRIST + side, 2] > _SURE and distances[person, side] > _ASTRAY
+        if is_astray or (near and all(each is not person for each, _ in near)):
+            points[person][HANDS[side]] = 0
+            cover = cropped(outline_of_hand(hand, grid) * np.uint8(FRINGE), whole(grid), 0.0)
+            changed[person] = united(changed.get(person, person), cover or person)
+            moves += [(*each, hand) for each in near[:1]]
+    for owner, side, hand in moves:
+        if not points[owner][HANDS[side]].any():
+            points[owner][HANDS[side]] = hand
+    found = {each: values for each, values in points.items() if values.any()}
+    return tuple(replace(changed.get(each, each), keypoints=found.get(each)) for each in people)
 
 
 def with_heads_apart(people: Sequence[Detection]) -> tuple[Detection, ...]:

@@ -10,6 +10,7 @@ from itertools import compress, starmap
 import cv2
 import numpy as np
 
+from .. import imaging
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import displacements, grown, moved
@@ -20,6 +21,8 @@ from ..scene.scene import (
     Detection,
     Keyframe,
     cropped,
+    has_values,
+    intersection,
     shared_cells,
     slices,
     united,
@@ -37,6 +40,7 @@ _JITTER = 0.05  # of the extent of a group of landmarks: smaller moves are avera
 _SHRUNK = 1.5  # factor by which the area of somebody must be larger before and after, for parts to be missing
 _JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, from which it is vague, and wholly so
 _VAGUE_SECONDS = 1.05  # before and after, over which that mean is taken
+_LOST_SECONDS = 1.25  # before and after, within which a piece must have been part of somebody
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
@@ -47,13 +51,56 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
     keyframes = plausible(keyframes)
     if is_live:  # the other steps would take seven more seconds
         return starmap(_smoothed, with_context(keyframes, seconds))
-    keyframes = persistent(keyframes, tuning)
+    keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = _with_jumps(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
     return starmap(_with_vagueness, with_context(keyframes, _VAGUE_SECONDS))
 
 
 def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:
     return [(each.time - now, other) for each in keyframes for other in each.detections if other.track == person.track]
+
+
+def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """Somebody without joints keeps what is theirs before and after, if it is still, or a piece of nobody else."""
+    people, is_still = [*keyframe.detections], _still(near)
+    for index, person in enumerate(keyframe.detections):
+        if not person.number or person.has_joints or person.is_assumed:
+            continue
+        others = [each for each in keyframe.detections if each is not person and each.label == PERSON]
+        people[index] = reduce(_with_link, (each for each in others if not each.number), person)
+        track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
+        before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
+        if not (before and after):
+            continue
+        earlier, later = reduce(united, before[::-1]), reduce(united, after)
+        box = earlier.box
+        is_theirs = earlier.silhouette & has_values(later.within(box), range(1, FRINGE))
+        is_free = Detection(0, 0, is_still.view(np.uint8), 0).within(box).view(bool) & (person.within(box) > 0)
+        for other in others:
+            if other.number:
+                is_theirs = is_theirs & has_values(other.within(box), (0, FRINGE))
+            else:
+                is_free |= has_values(other.within(box), range(1, FRINGE))
+        people[index] = united(people[index], cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
+    return replace(keyframe, detections=tuple(people))
+
+
+def _with_link(person: Detection, piece: Detection) -> Detection:
+    """A smaller piece that connects two parts of somebody is theirs."""
+    area = person.silhouette.sum()
+    if piece.is_assumed or piece.silhouette.sum() > area or not intersection(person.box, piece.box):
+        return person
+    both = united(person, replace(piece, score=0))
+    sizes = (np.bincount(imaging.components(each.silhouette).ravel())[1:] for each in (person, both))
+    before, after = ((each > 0.03 * area).sum() for each in sizes)
+    return both if after < before else person
+
+
+def _still(near: Sequence[Keyframe]) -> Mask:
+    """The cells that change in none of these keyframes. Single ones amid motion are chance."""
+    changed = reduce(np.logical_or, (each.changed for each in near[1:] or near))
+    is_one_shot = all(each.flows is not None for each in near[1:] or near)
+    return np.asarray(cv2.blur(changed * np.uint8(255), (7, 7)) < 64 * is_one_shot)
 
 
 def _with_jumps(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
@@ -98,10 +145,7 @@ def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:
 
 
 def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    detections, steady = [], dict[int, Head]()
-    changed = reduce(np.logical_or, (each.changed for each in near[1:] or near))
-    # Single unchanged cells amid motion are chance.
-    is_still = cv2.blur(changed * np.uint8(255), (7, 7)) < 64 * all(each.flows is not None for each in near[1:] or near)
+    detections, steady, is_still = [], dict[int, Head](), _still(near)
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
         person = _with_whole_cover(_with_steady_shape(person, track, is_still), track)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from functools import reduce
-from itertools import islice
+from itertools import islice, takewhile
 
 import cv2
 import numpy as np
@@ -25,7 +25,7 @@ _PARALLAX = 0.05  # motion of the camera over which a view loses its lead, relat
 # If this share of a frame is covered, its filling depends on a few pixels, and flickers unless it changes slowly.
 _CROWDED, _INERTIA = 0.4, 0.9
 AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
-# A shot that is entered midway has no past to outvote somebody who is missed for a moment. So a place must be free for
+# Where no background is known yet, nothing outvotes somebody who is missed for a moment. So a place must be free for
 # this many keyframes, or frames, before it is first taken for background.
 _FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
 
@@ -69,10 +69,9 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
     time, frame = next(frames, (np.inf, None))
     plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3), False
     remaining = (each for each in keyframes if each.time >= time - 1e-4)
-    following, is_midway = [*islice(remaining, _FREE_KEYFRAMES - 1)], True
+    following = [*islice(remaining, _FREE_KEYFRAMES - 1)]
     while following:
         keyframe, *following = [*following, *islice(remaining, 1)]
-        is_midway &= keyframe.flows is not None
         if is_open and plate is not None and (keyframe.flows is None or max(last, keyframe.time) > start + AHEAD):
             yield plate
             is_open = False
@@ -88,7 +87,8 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             if time - last < _STEP:
                 continue
         room = 2.5 * margin * min(keyframe.grid) + 3
-        soon = (each for other in following if is_midway for each in other.detections)
+        in_shot = takewhile(lambda each: each.flows is not None, following)
+        soon = (each for other in in_shot for each in other.detections)
         hidden = cells_of([*keyframe.detections, *soon], keyframe.grid, range(1, FRINGE + 1), room)
         if plate is None or keyframe.flows is None:
             image = canvas_of(frame)
@@ -121,7 +121,7 @@ class CleanPlate:
         self._plate: UInt8Array | None = None
         self._last: tuple[UInt8Array, Mask] | None = None  # the last result, and what was filled in it
         self._leads = np.zeros((1, 1), np.float32)  # by square, in frames
-        self._free: UInt8Array | None = None  # by cell, in frames; None unless the shot was entered midway
+        self._free = np.zeros((1, 1), np.uint8)  # by cell, in frames
 
     def __call__(
         self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, forget: Mask
@@ -134,7 +134,7 @@ class CleanPlate:
         plate, size, unseen = self._plate, (image.shape[0], image.shape[1]), hidden
         if plate is None or flow is None:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
-            self._last, self._free = None, None if flow is None else np.zeros(hidden.shape, np.uint8)
+            self._last, self._free = None, np.zeros(hidden.shape, np.uint8)
             self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
         else:
             if (motion := _camera_flow(flow, hidden)) is not None:
@@ -145,10 +145,9 @@ class CleanPlate:
                     self._last = _warped(self._last[0], _matrix(motion, size)), cells
                 self._leads *= np.exp(-np.abs(motion).max() / min(motion.shape[:2]) / _PARALLAX)
             unseen = hidden | _moving(flow, hidden.shape)  # what passes by is no background
-        if self._free is not None:
-            self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~hidden
-            is_new = imaging.dilate(imaging.resize_map(cv2.extractChannel(plate, 3), hidden.shape) < 255, 1)
-            unseen = unseen | (is_new & (self._free < _FREE_FRAMES))
+        self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~hidden
+        is_new = imaging.dilate(imaging.resize_map(cv2.extractChannel(plate, 3), hidden.shape) < 255, 1)
+        unseen = unseen | (is_new & (self._free < _FREE_FRAMES))
         if forget.any():
             plate[imaging.resize_map(imaging.dilate(forget, 4).view(np.uint8), size) > 0] = 0
         filled = fill(image, hidden, plate) if hidden.any() else image.copy()

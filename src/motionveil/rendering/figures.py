@@ -47,7 +47,7 @@ _SHOES = (48, 44, 44)
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
-_FOREARM = 1.7  # longest distance from elbow to hand, in lengths of an upper arm
+_FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 
 
@@ -136,7 +136,9 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     arm = [at[SHOULDER // 2], at[ELBOW // 2], wrist, (at[PINKY // 2] + at[INDEX // 2]) / 2]
     # Arms fade, so that none appears at once.
     opacity = float(any(seen)) if has_hand else min(max(4 * (seen[WRIST // 2] - VISIBLE + 0.1), 0.0), 1.0)
-    opacity *= abs(wrist - arm[1]) < _FOREARM * reach_of(keypoints)  # or else the hand is somebody else's
+    opacity *= abs(wrist - arm[0]) < _SPAN * (reach := reach_of(keypoints))  # or else the hand is somebody else's
+    # Hands are found more reliably than elbows. If a forearm is too long, the elbow gives way.
+    arm[1] += ((arm[0] + wrist) / 2 - arm[1]) * min(max(abs(wrist - arm[1]) / reach - _FOREARM, 0.0), 1.0)
     count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
     return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, [at[each // 2] for each in joints], count)
 
@@ -221,7 +223,8 @@ def _body(
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
     elif _is_bare(person):
-        skin[blurred(part([_HAND]), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
+        bare = [_HAND, *HEAD[1:] * (head is None)]  # the parts take the back of a hand for a face
+        skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
         fingers = (
             Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
         )

@@ -46,6 +46,12 @@ class Figure(NamedTuple):
         layers = [each._replace(window=each.window._replace(origin=each.window.origin - shift)) for each in self.layers]
         return Figure(self.person, layers)
 
+    def with_head_of(self, other: Figure | None) -> Figure:
+        """The same with the head of another, if both have one. A dissolve between them would show two."""
+        if other is None or other.person.head is None or self.person.head is None:
+            return self
+        return self._replace(layers=[self.layers[0], other.layers[1], *self.layers[2:]])
+
 
 class _Shown(NamedTuple):
     """What was drawn for somebody: a figure, its haze, and an earlier figure with its share in a dissolve."""
@@ -103,7 +109,7 @@ class Focus:
             shown = _Shown(figure) if flow is None else last.get(number, _Shown()).followed_by(figure, flow, seconds)
             other = picture.copy() if shown.share else picture
             if shown.earlier:
-                _draw(other, shown.earlier, room)
+                _draw(other, shown.earlier.with_head_of(figure), room)
             haze = _draw(picture, figure, room, shown.haze, seconds) if figure else None
             if shown.share:
                 cv2.addWeighted(other, shown.share, picture, 1 - shown.share, 0, picture)
@@ -126,8 +132,8 @@ def _draw(
 ) -> Float32Array | None:
     """Draw a figure. Returns its haze, if any: RGBA with premultiplied alpha, averaged with the one `seconds` ago."""
     haze, blur, head = None, figure.blur, figure.person.head
-    # Faces and fingers stay sharp. Averaged over time, they would show twice.
-    count = 1 + (head is not None and Head(*head.tolist()).eyes < 0)
+    # A face stays sharp, and the hands with it. A sharp hand alone would float on the haze.
+    count = 1 if head is not None and Head(*head.tolist()).eyes >= 0 else len(figure.layers)
     if blur:
         haze = _haze(figure._replace(layers=figure.layers[:count]), room().shape)
         # A haze that lags behind a figure that is still partly sharp would show it twice.
