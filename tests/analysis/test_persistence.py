@@ -200,10 +200,9 @@ def test_a_forearm_from_below_the_frame_needs_a_hand(elbow: float, has_hand: boo
         ("jjjjj.....jjjjj", "jjjjjjjjjjjjjjj"),
         ("jjjjj..........jjjjj", "jjjjj..........jjjjj"),
         ("jjjjjeeeeejjjjj", "jjjjj.....jjjjj"),
-        (".......jj.......", "................"),
     ],
 )
-def test_joints_neither_vanish_nor_appear_for_an_instant(found: str, kept: str) -> None:
+def test_joints_do_not_vanish_for_a_moment(found: str, kept: str) -> None:
     """e: the silhouette is elsewhere."""
     kinds = {"j": walker(), ".": replace(walker(), keypoints=None), "e": replace(walker(left=90), keypoints=None)}
     assert "".join(".j"[each.has_joints] for each in calmed([replace(kinds[each]) for each in found])) == kept
@@ -213,3 +212,8 @@ def test_joints_neither_vanish_nor_appear_for_an_instant(found: str, kept: str) 
 def test_a_head_stays_if_the_mask_lacks_it_only_for_an_instant(length: int, stays: bool) -> None:
     people = [replace(standing(), top=60, head=None) if 5 <= index < 5 + length else standing() for index in range(15)]
     assert (calmed(people)[5].head is not None) == stays
+
+
+def test_a_face_does_not_vanish_for_a_moment() -> None:
+    people = calmed([standing(eyes=1 if each == "f" else -1) for each in "fff...fff..."])
+    assert "".join(".f"[int(np.array(each.head)[-2] >= 0)] for each in people) == "fffffffff..."

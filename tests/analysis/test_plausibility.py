@@ -13,7 +13,7 @@ from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
 from motionveil.scene.scene import HEAD, Detection
 
-from .test_smoothing import TORSO, keyframes_of
+from .test_smoothing import HAND, TORSO, keyframes_of
 
 
 def standing(top: int = 20, head_y: float = 12, eyes: float = 1.0) -> Detection:
@@ -82,4 +82,4 @@ def test_a_hand_in_front_of_a_neighbour_goes_to_its_wrist(x: int, counts: list[i
     owner.keypoints[HANDS[0]], neighbour.keypoints[HANDS[0]] = 0, (x, 90, 1, 0)
     (keyframe,) = plausible([replace(keyframes_of([owner])[0], detections=(owner, neighbour))])
     assert [len(each.hands) for each in keyframe.detections] == counts
-    assert keyframe.detections[1].within((x, 90, x + 1, 91)).all()
+    assert counts[1] or keyframe.detections[1].within((x, 90, x + 1, 91)).item() == HAND

@@ -54,6 +54,7 @@ _APART = 0.3  # half the distance from which pieces are apart, relative to the r
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
 _ARMS = [BODY_PARTS.index(name) for name in ("hand", "arm")]
 _THIN = 0.08  # their cosine, and the bound of DINOv2, from which a cell is covered
+_CLOSE_UP = 0.5  # root of the area of somebody whose arms are not thin, relative to the short side
 _PART, _HEAD_GAIN = 0.35, 1.5  # cosine from which the segmenter names the part, and the factor in favour of heads
 
 
@@ -293,7 +294,8 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
             # DINOv2 adds to the score as far as it agrees, and takes from it as far as it is trusted.
             agreement = float((second * own).sum() / (own.sum() + 1e-6))
             score += (1 - score) * agreement**2 / 2 - score * float(trust.mean()) * (1 - agreement) ** 2
-            fringe |= (score >= _CERTAIN) & (share >= strongest[near]) & is_arm[near]
+            if score >= _CERTAIN and silhouette.sum() < (_CLOSE_UP * min(opinion.grid)) ** 2:
+                fringe |= (share >= strongest[near]) & is_arm[near]
             cells = np.where(silhouette, parts[near], fringe * np.uint8(FRINGE))
             origin = window[0] + near[1].start, window[1] + near[0].start, 0, 0
             people += _apart(cells, origin, score) if score >= _LEAST else ()

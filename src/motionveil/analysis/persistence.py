@@ -205,15 +205,9 @@ def _fits(between: Float32Array, first: Float32Array, second: Float32Array, pers
     return bool(np.linalg.norm(one - two) < 0.4 * np.linalg.norm(one + two) and covered > 0.6 * len(seen))
 
 
-def _lasts(track: Sequence[_Witness], index: int, has: Callable[[Detection], bool], cost: float) -> bool:
-    """Whether somebody has something for more than an instant."""
-    return holds([each.seconds * (1 if has(each.person) else _MISSED) for each in track], index, 0.7 * cost)
-
-
 def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     person = track[index].person
-    lasts = has_face(person) or _lasts(track, index, lambda each: each.head is not None, cost)
-    head = _head_of(track[index]) if person.head is not None and lasts else None
+    head = None if person.head is None else _with_lasting_face(track, index, cost)
     head = head if head is None or has_face(person) else _with_lasting_turn(head, track, index, cost)
     return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
 
@@ -225,12 +219,11 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     keypoints, points = person.keypoints.copy(), _with_same_sides(track, index)
     seconds, has_joints = np.array([each.seconds for each in track]), points[:, BODY].any((1, 2))
     has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
-    if not (person.has_joints and _lasts(track, index, lambda each: each.has_joints, cost)):
-        keypoints[BODY] = 0
+    if not person.has_joints:
         for hand, is_found in zip(HANDS, has_hands.T, strict=True):
             if not holds(np.where(is_found, seconds, _MISSED * seconds).tolist(), index, 2 * cost):
                 keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
-        return replace(person, keypoints=keypoints if keypoints.any() else None)
+        return replace(person, keypoints=keypoints)
     evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
     # In a close-up, a forearm that enters from below the frame is a guess, unless its hand is found.
     rows, reach = track[index].rows, reach_of(keypoints)
@@ -253,17 +246,25 @@ def _with_same_sides(track: Sequence[_Witness], index: int) -> Float32Array:
 
 
 def _bridged_head(track: Sequence[_Witness], index: int, cost: float) -> Head | None:
-    """See `_bridged`. A head without a face is a gap between two with one."""
-    person = track[index].person
-    for least in (0, -np.inf):
-        is_found = [each.person.head is not None and _head_of(each).eyes >= least for each in track]
-        if gap := _gap(track, index, is_found, cost):
-            first, second, share = _head_of(track[gap[0]]), _head_of(track[gap[1]]), gap[2]
-            head = Head(*(one + share * (two - one) for one, two in zip(first, second, strict=True)))
-            is_instant = track[gap[1]].time - track[gap[0]].time < cost  # then the mask is wrong, if it lacks the head
-            if _are_alike(first, second) and (is_instant or share_under(head, person, range(1, FRINGE + 1)) > 0.25):
-                return head._replace(eyes=1 if least == 0 else -1)
-    return None if person.head is None else _head_of(track[index])
+    """See `_bridged`."""
+    if not (gap := _gap(track, index, [each.person.head is not None for each in track], cost)):
+        return None if track[index].person.head is None else _head_of(track[index])
+    first, second = _head_of(before := track[gap[0]]), _head_of(after := track[gap[1]])
+    head = Head(*(one + gap[2] * (two - one) for one, two in zip(first, second, strict=True)))
+    head = head._replace(eyes=1 if min(first.eyes, second.eyes) >= 0 else -1)
+    # If a mask lacks the head only for an instant, it is the mask that is wrong.
+    fits = after.time - before.time < cost or share_under(head, track[index].person, range(1, FRINGE + 1)) > 0.25
+    return head if fits and _are_alike(first, second) else None
+
+
+def _with_lasting_face(track: Sequence[_Witness], index: int, cost: float) -> Head:
+    """Somebody's head. If only its outline is known for a moment, it keeps its face and its turn."""
+    head, has_eyes = (
+        _head_of(track[index]),
+        [each.person.head is not None and _head_of(each).eyes >= 0 for each in track],
+    )
+    gap = _gap(track, index, has_eyes, cost)
+    return Head(*head[:5], *_head_of(track[gap[0]])[5:8]) if gap else head
 
 
 def _with_lasting_turn(head: Head, track: Sequence[_Witness], index: int, cost: float) -> Head:

@@ -7,11 +7,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from .._core.types import Float32Array
-from ..scene.keypoints import BODY, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of
+from .. import imaging
+from .._core.types import BODY_PARTS, Float32Array
+from ..scene.keypoints import BODY, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
 from .landmarks import outline_of_hand, with_head
 
+_HAND = 1 + BODY_PARTS.index("hand")
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
 _AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
 _SURE = 0.85  # confidence from which a wrist overrules a hand
@@ -95,16 +97,28 @@ def _with_own_hands(people: Sequence[Detection], grid: tuple[int, int]) -> tuple
         }
         near = sorted((key for key, each in distances.items() if each < _AT_WRIST), key=lambda key: distances[key])
         is_astray = points[person][WRIST + side, 2] > _SURE and distances[person, side] > _ASTRAY
+        # In front of a head, only its landmarks can cover it.
+        is_astray = is_astray and not np.isin(person.within(whole(grid))[outline_of_hand(hand, grid)], HEAD).any()
         if is_astray or (near and all(each is not person for each, _ in near)):
             points[person][HANDS[side]] = 0
-            cover = cropped(outline_of_hand(hand, grid) * np.uint8(FRINGE), whole(grid), 0.0)
-            changed[person] = united(changed.get(person, person), cover or person)
+            for each in (person, *(owner for owner, _ in near[:1])):
+                changed[each] = _with_cells_of(hand, changed.get(each, each), grid)
             moves += [(*each, hand) for each in near[:1]]
     for owner, side, hand in moves:
         if not points[owner][HANDS[side]].any():
             points[owner][HANDS[side]] = hand
     found = {each: values for each, values in points.items() if values.any()}
     return tuple(replace(changed.get(each, each), keypoints=found.get(each)) for each in people)
+
+
+def _with_cells_of(hand: Float32Array, person: Detection, grid: tuple[int, int]) -> Detection:
+    """Somebody whose parts include a hand (21, 4), so that it is covered even without landmarks. Their head stays."""
+    mask = imaging.distance_transform(~outline_of_hand(hand, grid)) <= 0.22 * size_of_hand(hand)
+    if (piece := cropped(mask * np.uint8(_HAND), whole(grid), 0.0)) is None:
+        return person
+    both = united(person, piece)
+    is_hand = (piece.within(both.box) > 0) & ~has_values(both.cells, HEAD)
+    return replace(both, cells=np.where(is_hand, np.uint8(_HAND), both.cells))
 
 
 def with_heads_apart(people: Sequence[Detection]) -> tuple[Detection, ...]:

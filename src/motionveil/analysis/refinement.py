@@ -208,17 +208,16 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        cells = _as_hand(each, tuning) if summary.handedness > 0 else each.cells
+        cells = _as_hand(each, tuning) if summary.handedness > 0 and each.head is None else each.cells
         detections.append(replace(each, cells=cells, number=summary.number, is_recognised=is_recognised))
     return replace(keyframe, detections=tuple(detections))
 
 
 def _as_hand(piece: Detection, tuning: Tuning) -> UInt8Array:
     """The cells of a lone hand, whatever the parts say. What looks like neither a hand nor a person is only covered."""
-    is_head = has_values(piece.cells, HEAD)
-    has_skin = (is_head | has_values(piece.cells, (_HAND, _ARM))).sum() > 0.25 * piece.silhouette.sum()
-    part = _HAND if has_skin or piece.hands or piece.score >= tuning.convincing else FRINGE
-    return np.where(piece.silhouette & ~(is_head & (piece.head is not None)), np.uint8(part), piece.cells)
+    skin = has_values(piece.cells, (*HEAD, _HAND, _ARM))
+    is_sure = bool(piece.hands) or piece.score >= tuning.convincing or 4 * skin.sum() > piece.silhouette.sum()
+    return np.where(piece.silhouette if is_sure else skin, np.uint8(_HAND), piece.as_fringe().cells)
 
 
 @dataclass(frozen=True)

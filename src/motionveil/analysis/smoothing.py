@@ -76,10 +76,10 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         box = earlier.box
         is_theirs = earlier.silhouette & has_values(later.within(box), range(1, FRINGE))
         is_free = Detection(0, 0, is_still.view(np.uint8), 0).within(box).view(bool) & (person.within(box) > 0)
-        for other in others:
+        for other in (each for each in others if intersection(each.box, box)):
             if other.number:
                 is_theirs = is_theirs & has_values(other.within(box), (0, FRINGE))
-            else:
+            elif not other.is_assumed:
                 is_free |= has_values(other.within(box), range(1, FRINGE))
         people[index] = united(people[index], cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
     return replace(keyframe, detections=tuple(people))

@@ -223,7 +223,7 @@ def _body(
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
     elif _is_bare(person):
-        bare = [_HAND, *HEAD[1:] * (head is None)]  # the parts take the back of a hand for a face
+        bare = [_HAND, _ARM, *HEAD[1:]] if head is None else [_HAND]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
         fingers = (
             Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
