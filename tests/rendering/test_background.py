@@ -27,9 +27,9 @@ def test_a_passing_car_does_not_stay_in_the_plate() -> None:
     street, nothing, plate = np.full((160, 160, 3), 100, np.uint8), np.zeros((160, 160), bool), CleanPlate()
     with_car, hidden, (still, passing) = street.copy(), nothing.copy(), np.zeros((2, 80, 80, 2), np.float32)
     with_car[60:100, 60:100], hidden[50:110, 50:110], passing[30:50, 30:50] = (250, 200, 0), True, (3, 0)
-    plate(street, nothing, None, None, nothing)
-    plate(with_car, nothing, passing, None, nothing)
-    assert np.abs(plate(street, hidden, still, None, nothing).astype(int) - 100).max() <= 2
+    plate(street, nothing, None, None, nothing.view(np.uint8))
+    plate(with_car, nothing, passing, None, nothing.view(np.uint8))
+    assert np.abs(plate(street, hidden, still, None, nothing.view(np.uint8)).astype(int) - 100).max() <= 2
 
 
 @pytest.mark.parametrize(("frames", "expected"), [(5, 100), (80, 220)])
@@ -38,15 +38,17 @@ def test_a_missed_limb_does_not_stay_in_the_plate_but_a_lasting_change_does(fram
     changed, hidden, still = wall.copy(), nothing.copy(), np.zeros((80, 80, 2), np.float32)
     changed[70:90, 70:90], hidden[50:110, 50:110] = 220, True
     for image in [wall] * 30 + [changed] * frames:
-        plate(image, nothing, still, None, nothing)
-    assert np.abs(plate(wall, hidden, still, None, nothing)[70:90, 70:90].astype(int) - expected).max() <= 2
+        plate(image, nothing, still, None, nothing.view(np.uint8))
+    assert (
+        np.abs(plate(wall, hidden, still, None, nothing.view(np.uint8))[70:90, 70:90].astype(int) - expected).max() <= 2
+    )
 
 
 def test_the_filling_of_a_crowded_frame_changes_slowly_except_at_a_cut() -> None:
     hidden, nothing, plate = np.ones((160, 160), bool), np.zeros((160, 160), bool), CleanPlate()
     hidden[:20, :20], still = False, np.zeros((80, 80, 2), np.float32)
     first, second, third = (
-        int(plate(np.full((160, 160, 3), level, np.uint8), hidden, flow, None, nothing)[100, 100, 0])
+        int(plate(np.full((160, 160, 3), level, np.uint8), hidden, flow, None, nothing.view(np.uint8))[100, 100, 0])
         for level, flow in ((50, None), (200, still), (200, None))
     )
     assert first < second < first + (third - first) / 5
@@ -59,5 +61,6 @@ def test_a_glimpse_of_somebody_does_not_become_background() -> None:
     keyframes = [Keyframe(n, (n / 25,), still if n else None, nothing, (person,) * (n != 20)) for n in (0, 20, 40)]
     (future,), plate = future_plates(clips_of(frames), keyframes, 0.0), CleanPlate()
     for index, frame in enumerate(frames):
-        filled = plate(frame, hidden & (index != 20), still[0] if index else None, future, nothing)
+        cover = hidden & (index != 20)
+        filled = plate(frame, cover, still[0] if index else None, future, cover.view(np.uint8))
         assert index == 20 or filled.max() < 105

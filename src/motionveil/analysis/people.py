@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cache, cached_property, reduce
 from itertools import product
 
+import cv2
 import numpy as np
 
 from .. import imaging
@@ -53,7 +54,7 @@ _FAINT = 0.3  # bound from which a cell beside somebody uncertain is covered
 _APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
 _ARMS = [BODY_PARTS.index(name) for name in ("hand", "arm")]
-_THIN = 0.08  # their cosine, and the bound of DINOv2, from which a cell is covered
+_THIN = 0.05  # the height of a ridge of their cosine, and the bound of DINOv2, from which a cell is covered
 _CLOSE_UP = 0.5  # root of the area of somebody whose arms are not thin, relative to the short side
 _PART, _HEAD_GAIN = 0.35, 1.5  # cosine from which the segmenter names the part, and the factor in favour of heads
 
@@ -278,9 +279,7 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
     cosines = found.parts * np.where(np.isin(np.arange(1, FRINGE), HEAD), np.float32(_HEAD_GAIN), np.float32(1))
     parts = imaging.resize_map(np.where(cosines.max(2) >= _PART, 1 + cosines.argmax(2), 0).astype(np.uint8), shape)
     parts, patch = np.where(parts, parts, local.parts), (opinion.person.size / PATCHES) ** 0.5
-    # A thin arm fills only part of a cell of either network. The parts are finer, and tell it from a ball or a bag.
-    arms = imaging.resize_map(found.parts[..., _ARMS].max(2), shape)
-    is_arm = (arms >= _THIN) & (local.bound >= _THIN) & (person >= _OWNED)
+    is_arm = _thin_arms(found.parts, shape) & (local.bound >= _THIN) & (person >= _OWNED)
     for score, whole_share in zip(found.boxes[:, 4].tolist(), shares, strict=True):
         is_possible = whole_share >= strongest / 2
         near = imaging.box_of(is_possible)
@@ -300,6 +299,15 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
             origin = window[0] + near[1].start, window[1] + near[0].start, 0, 0
             people += _apart(cells, origin, score) if score >= _LEAST else ()
     return people
+
+
+def _thin_arms(cosines: Float32Array, shape: tuple[int, int]) -> Mask:
+    """The ridges of arms and hands in `Segmentation.parts`. The other maps are too coarse to show a thin arm."""
+    arms = cosines[..., _ARMS].max(2).clip(0)
+    ridges = cv2.morphologyEx(arms, cv2.MORPH_TOPHAT, np.ones((7, 7), np.uint8)) * (
+        arms > 0.6 * imaging.dilate(arms, 2)
+    )
+    return imaging.resize_map((ridges >= _THIN).view(np.uint8), shape) > 0
 
 
 def _apart(cells: UInt8Array, origin: Box, score: float) -> Iterator[Detection]:

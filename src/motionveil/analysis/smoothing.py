@@ -62,12 +62,15 @@ def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> l
 
 def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     """Somebody without joints keeps what is theirs before and after, if it is still, or a piece of nobody else."""
-    people, is_still = [*keyframe.detections], _still(near)
+    people, still = [*keyframe.detections], Detection(0, 0, _still(near).view(np.uint8), 0)
     for index, person in enumerate(keyframe.detections):
         if not person.number or person.has_joints or person.is_assumed:
             continue
         others = [each for each in keyframe.detections if each is not person and each.label == PERSON]
-        people[index] = reduce(_with_link, (each for each in others if not each.number), person)
+        pieces = [each for each in others if not (each.number or each.is_assumed)]
+        people[index] = reduce(_with_link, pieces, person)
+        if not (pieces or still.within(person.box)[person.cells == FRINGE].any()):
+            continue
         track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
         before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
         if not (before and after):
@@ -75,11 +78,11 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         earlier, later = reduce(united, before[::-1]), reduce(united, after)
         box = earlier.box
         is_theirs = earlier.silhouette & has_values(later.within(box), range(1, FRINGE))
-        is_free = Detection(0, 0, is_still.view(np.uint8), 0).within(box).view(bool) & (person.within(box) > 0)
+        is_free = still.within(box).view(bool) & (person.within(box) > 0)
         for other in (each for each in others if intersection(each.box, box)):
             if other.number:
                 is_theirs = is_theirs & has_values(other.within(box), (0, FRINGE))
-            elif not other.is_assumed:
+            elif other in pieces:
                 is_free |= has_values(other.within(box), range(1, FRINGE))
         people[index] = united(people[index], cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
     return replace(keyframe, detections=tuple(people))
@@ -88,7 +91,7 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
 def _with_link(person: Detection, piece: Detection) -> Detection:
     """A smaller piece that connects two parts of somebody is theirs."""
     area = person.silhouette.sum()
-    if piece.is_assumed or piece.silhouette.sum() > area or not intersection(person.box, piece.box):
+    if piece.silhouette.sum() > area or not intersection(person.box, piece.box):
         return person
     both = united(person, replace(piece, score=0))
     sizes = (np.bincount(imaging.components(each.silhouette).ravel())[1:] for each in (person, both))

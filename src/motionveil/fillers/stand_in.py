@@ -54,10 +54,7 @@ class StandIn:
                 people = sorted(clip.people[index] if clip.people else (), key=_depth)
                 hidden = _on_grid(opacity, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
-                # Text that was missed in earlier frames would stay readable.
-                picture = plate(
-                    canvas_of(frame), hidden, flow, clip.plates[index] if clip.plates else None, labels == Part.SIGN
-                )
+                picture = plate(canvas_of(frame), hidden, flow, clip.plates[index] if clip.plates else None, labels)
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
                 dressed = [(each, outfits[(each.number - 1) % len(outfits)]) for each in people]

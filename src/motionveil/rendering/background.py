@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
+from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
 from ..scene.scene import FRINGE, Keyframe, union
 from .cover import cells_of
@@ -25,9 +25,10 @@ _PARALLAX = 0.05  # motion of the camera over which a view loses its lead, relat
 # If this share of a frame is covered, its filling depends on a few pixels, and flickers unless it changes slowly.
 _CROWDED, _INERTIA = 0.4, 0.9
 AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and between the frames that are used
-# Where no background is known yet, nothing outvotes somebody who is missed for a moment. So a place must be free for
-# this many keyframes, or frames, before it is first taken for background.
+# Where no background is known yet, nothing outvotes somebody who is missed for a moment. So a place must be free of
+# silhouettes for this many keyframes, or frames, before it is first taken for background.
 _FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
+_RIM = 3  # cells around those silhouettes
 
 
 def canvas_of(frame: Picture) -> UInt8Array:
@@ -89,7 +90,8 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
         room = 2.5 * margin * min(keyframe.grid) + 3
         in_shot = takewhile(lambda each: each.flows is not None, following)
         soon = (each for other in in_shot for each in other.detections)
-        hidden = cells_of([*keyframe.detections, *soon], keyframe.grid, range(1, FRINGE + 1), room)
+        hidden = cells_of(keyframe.detections, keyframe.grid, range(1, FRINGE + 1), room)
+        hidden |= imaging.dilate(cells_of(soon, keyframe.grid, range(1, FRINGE)), _RIM)
         if plate is None or keyframe.flows is None:
             image = canvas_of(frame)
             plate = _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
@@ -124,13 +126,13 @@ class CleanPlate:
         self._free = np.zeros((1, 1), np.uint8)  # by cell, in frames
 
     def __call__(
-        self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, forget: Mask
+        self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, what: UInt8Array
     ) -> UInt8Array:
         """A copy of an image (H, W, 3) with the background in place of the hidden cells (rows, columns).
 
-        flow: to the previous frame; None if a shot begins. future: see `future_plates`. forget: hidden cells that are
-        filled from their surroundings, whatever was seen there.
+        flow: to the previous frame; None if a shot begins. future: see `future_plates`. what: see `Clip.what`.
         """
+        forget = what == Part.SIGN  # text that was missed in earlier frames would stay readable
         plate, size, unseen = self._plate, (image.shape[0], image.shape[1]), hidden
         if plate is None or flow is None:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
@@ -145,7 +147,7 @@ class CleanPlate:
                     self._last = _warped(self._last[0], _matrix(motion, size)), cells
                 self._leads *= np.exp(-np.abs(motion).max() / min(motion.shape[:2]) / _PARALLAX)
             unseen = hidden | _moving(flow, hidden.shape)  # what passes by is no background
-        self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~hidden
+        self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~imaging.dilate(what > 0, _RIM)
         is_new = imaging.dilate(imaging.resize_map(cv2.extractChannel(plate, 3), hidden.shape) < 255, 1)
         unseen = unseen | (is_new & (self._free < _FREE_FRAMES))
         if forget.any():
