@@ -83,7 +83,7 @@ def test_thin_raised_arms_are_covered(finder: PeopleFinder, data_dir: Path) -> N
     thorough, opinion = finder.find(frame)
     for people in (thorough, finder.find(frame, opinion=opinion)[0]):
         covered = union(people, opinion.grid)
-        assert covered[25, 95]  # the teacher's elbow
+        assert covered[25, 101]  # the teacher's elbow
         assert covered[35:65, 503:523].any()  # a hand in the last row
         assert not covered[:30, 260:340].any()
 

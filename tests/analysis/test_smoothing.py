@@ -84,11 +84,3 @@ def test_a_piece_is_drawn_only_if_it_connects_head_and_legs(top: int, rows: int)
     ends.cells[20:50] = 0
     (keyframe,) = smoothed([replace(keyframes_of([ends])[0], detections=(ends, piece))], Tuning())
     assert keyframe.detections[0].silhouette.sum() == 60 * rows
-
-
-def test_a_doubtful_piece_that_continues_a_hand_is_covered_but_not_drawn() -> None:
-    keyframes = keyframes_of([*[person(HAND, HANDS[0])] * 5, replace(person(LEG), score=0.2)])
-    *_, last = summarise(keyframes, summaries := dict[int, Summary](), Tuning())
-    (piece,) = numbered(last, resolve(summaries, Tuning()), Tuning()).detections
-    assert piece.cells.all()
-    assert not piece.silhouette.any()

@@ -12,7 +12,7 @@ from itertools import combinations, pairwise
 
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.keypoints import HANDS, size_of_hand
 from ..scene.motion import displacements, shift_of
 from ..scene.scene import (
@@ -26,7 +26,6 @@ from ..scene.scene import (
     Sighting,
     Track,
     area,
-    has_values,
     intersection,
     joined_spans,
     shared_cells,
@@ -208,16 +207,10 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        cells = _as_hand(each, tuning) if summary.handedness > 0 and each.head is None else each.cells
+        is_hand = summary.handedness > 0 and each.head is None  # a lone hand is a hand, whatever the parts say
+        cells = np.where(each.silhouette, np.uint8(_HAND), each.cells) if is_hand else each.cells
         detections.append(replace(each, cells=cells, number=summary.number, is_recognised=is_recognised))
     return replace(keyframe, detections=tuple(detections))
-
-
-def _as_hand(piece: Detection, tuning: Tuning) -> UInt8Array:
-    """The cells of a lone hand, whatever the parts say. What looks like neither a hand nor a person is only covered."""
-    skin = has_values(piece.cells, (*HEAD, _HAND, _ARM))
-    is_sure = bool(piece.hands) or piece.score >= tuning.convincing or 4 * skin.sum() > piece.silhouette.sum()
-    return np.where(piece.silhouette if is_sure else skin, np.uint8(_HAND), piece.as_fringe().cells)
 
 
 @dataclass(frozen=True)
