@@ -46,11 +46,12 @@ class Figure(NamedTuple):
         layers = [each._replace(window=each.window._replace(origin=each.window.origin - shift)) for each in self.layers]
         return Figure(self.person, layers)
 
-    def with_head_of(self, other: Figure | None) -> Figure:
-        """The same with the head of another, if both have one. A dissolve between them would show two."""
+    def with_details_of(self, other: Figure | None) -> Figure:
+        """The same with the head and arms of another, if both have them. A dissolve would show them twice."""
         if other is None or other.person.head is None or self.person.head is None:
             return self
-        return self._replace(layers=[self.layers[0], other.layers[1], *self.layers[2:]])
+        have_joints = _kind(self)[1] and _kind(other)[1]
+        return self._replace(layers=[self.layers[0], other.layers[1], *(other if have_joints else self).layers[2:]])
 
 
 class _Shown(NamedTuple):
@@ -109,7 +110,7 @@ class Focus:
             shown = _Shown(figure) if flow is None else last.get(number, _Shown()).followed_by(figure, flow, seconds)
             other = picture.copy() if shown.share else picture
             if shown.earlier:
-                _draw(other, shown.earlier.with_head_of(figure), room)
+                _draw(other, shown.earlier.with_details_of(figure), room)
             haze = _draw(picture, figure, room, shown.haze, seconds) if figure else None
             if shown.share:
                 cv2.addWeighted(other, shown.share, picture, 1 - shown.share, 0, picture)
