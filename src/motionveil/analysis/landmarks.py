@@ -82,7 +82,7 @@ def _with_faces(
     A face that lies in nobody's silhouette is somebody whom the other networks missed. One that may be either of two
     people's stays both of theirs.
     """
-    people, outlines = [*people], [outline_of_hand(face, grid) for face in faces]
+    people, outlines = [*people], [hull_of(face, grid) for face in faces]
     shared, affinity = np.zeros((2, len(faces), len(people)))
     for (row, outline), (column, person) in product(enumerate(outlines), enumerate(people)):
         inside, head = outline[slices(person.box)], has_values(person.cells, HEAD)
@@ -106,8 +106,8 @@ def _with_faces(
     return people, {column: _head_of_face(faces[row]) for row, column in owners.items()}
 
 
-def outline_of_hand(points: Float32Array, grid: tuple[int, int]) -> Mask:
-    """The convex hull of landmarks (21, 2 or more) on a grid of (rows, columns)."""
+def hull_of(points: Float32Array, grid: tuple[int, int]) -> Mask:
+    """The convex hull of landmarks (n, 2 or more) on a grid of (rows, columns)."""
     outline = np.zeros(grid, np.uint8)
     cv2.fillConvexPoly(outline, cv2.convexHull(np.rint(points[:, :2]).astype(np.int32)), 1)
     return outline.view(bool)
@@ -169,7 +169,7 @@ class Finder:
             if max(shares) >= 0.5 and len(own := hands[int(np.argmax(shares))]) < 2:
                 own.append(hand)
             elif max(shares) < 0.5 and (
-                new := cropped(outline_of_hand(hand, self.grid) * np.uint8(FRINGE), whole(self.grid), 0.3)
+                new := cropped(hull_of(hand, self.grid) * np.uint8(FRINGE), whole(self.grid), 0.3)
             ):
                 people, hands = [*people, new], [*hands, []]
         return people, hands

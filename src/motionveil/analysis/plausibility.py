@@ -11,7 +11,7 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import BODY, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
-from .landmarks import outline_of_hand, with_head
+from .landmarks import hull_of, with_head
 
 _HAND = 1 + BODY_PARTS.index("hand")
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
@@ -98,7 +98,7 @@ def _with_own_hands(people: Sequence[Detection], grid: tuple[int, int]) -> tuple
         near = sorted((key for key, each in distances.items() if each < _AT_WRIST), key=lambda key: distances[key])
         is_astray = points[person][WRIST + side, 2] > _SURE and distances[person, side] > _ASTRAY
         # In front of a head, only its landmarks can cover it.
-        is_astray = is_astray and not np.isin(person.within(whole(grid))[outline_of_hand(hand, grid)], HEAD).any()
+        is_astray = is_astray and not np.isin(person.within(whole(grid))[hull_of(hand, grid)], HEAD).any()
         if is_astray or (near and all(each is not person for each, _ in near)):
             points[person][HANDS[side]] = 0
             for each in (person, *(owner for owner, _ in near[:1])):
@@ -113,7 +113,7 @@ def _with_own_hands(people: Sequence[Detection], grid: tuple[int, int]) -> tuple
 
 def _with_cells_of(hand: Float32Array, person: Detection, grid: tuple[int, int]) -> Detection:
     """Somebody whose parts include a hand (21, 4), so that it is covered even without landmarks. Their head stays."""
-    mask = imaging.distance_transform(~outline_of_hand(hand, grid)) <= 0.22 * size_of_hand(hand)
+    mask = imaging.distance_transform(~hull_of(hand, grid)) <= 0.22 * size_of_hand(hand)
     if (piece := cropped(mask * np.uint8(_HAND), whole(grid), 0.0)) is None:
         return person
     both = united(person, piece)

@@ -49,7 +49,7 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
     seconds = _REACH * tuning.keyframe_seconds
     keyframes = plausible(keyframes)
-    if is_live:  # the other steps would take seven more seconds
+    if is_live:  # the other steps would take ten more seconds
         return starmap(_smoothed, with_context(keyframes, seconds))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = _with_jumps(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
