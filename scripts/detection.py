@@ -21,7 +21,8 @@ import numpy as np
 
 import motionveil
 from motionveil._core.types import UInt8Array
-from motionveil.analysis.people import PATCHES, PeopleFinder
+from motionveil.analysis.opinion import PATCHES
+from motionveil.analysis.people import PeopleFinder
 from motionveil.scene.scene import grid_of, slices
 
 from .fidelity import clips_in, cover_at, frames_at, references_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 import numpy as np
@@ -18,6 +18,7 @@ from ..scene.motion import displacements, shift_of, simplified
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
+from .close_ups import with_close_ups
 from .keyframes import (
     Change,
     Frame,
@@ -204,9 +205,10 @@ class Analyser:
         if self.landmarks is not None:
             people = with_limbs(with_landmarks(people, Finder.of(image, self.landmarks)), grid)
         picture = imaging.resize_image(image, grid)
-        return [
-            with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)
-        ], opinion
+        people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
+        if self.landmarks is not None:
+            people = with_close_ups(people, opinion, partial(self.people.quick_opinion, image))
+        return people, opinion
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:

@@ -13,6 +13,8 @@ from ..networks.dinov2 import PersonMaps
 from ..scene.motion import on_grid, warped
 from ..scene.scene import FRINGE, HEAD, Box, slices
 
+PATCHES = 448  # of a look at a whole frame
+STALE = 0.02  # share of a place that must look different for DINOv2 to look at it again
 _HEAD = 0.4  # probability of all parts of a head together from which a cell is labelled as one of them
 _CLEAR = 0.9  # probability that a close look does not overrule
 _UPRIGHT = 0.004  # share of a window that is counted as upright people, so that little evidence turns nothing
@@ -26,6 +28,7 @@ class Opinion(NamedTuple):
         bound: The most that it can be, given the uncertainty of outlines.
         alone: The probability of a person whose outline the segmenter may not know.
         parts: The value of the likeliest part, see `Detection.cells`.
+        head: The probability of a head; the highest of all looks.
         up: (rows, columns, 2), see `PersonMaps`, weighted by the probability of a person.
         is_sharp: 1 where a close look has ruled out even small people, else 0.
         is_stale: 1 where it comes from other frames that looked different, else 0.
@@ -35,6 +38,7 @@ class Opinion(NamedTuple):
     bound: Float32Array
     alone: Float32Array
     parts: UInt8Array
+    head: Float32Array
     up: Float32Array
     is_sharp: UInt8Array
     is_stale: UInt8Array
@@ -42,11 +46,12 @@ class Opinion(NamedTuple):
     @classmethod
     def of(cls, maps: PersonMaps, shape: tuple[int, ...]) -> Opinion:
         """The opinion of one look, on a grid of this shape."""
-        is_head = maps.parts[..., np.array(HEAD) - 1].sum(2, keepdims=True) > _HEAD
+        is_head = (head := maps.parts[..., np.array(HEAD) - 1].sum(2))[..., None] > _HEAD
         parts = (1 + (maps.parts + is_head * np.isin(np.arange(1, FRINGE), HEAD)).argmax(2)).astype(np.uint8)
         person, bound = (imaging.resize_map(each, shape) for each in (maps.person, imaging.dilate(maps.person, 1)))
         up, nowhere = imaging.resize_map(maps.up * maps.person[..., None], shape), np.zeros(shape[:2], np.uint8)
-        return cls(person, bound, person, imaging.resize_map(parts, shape), up, nowhere, nowhere)
+        head = imaging.resize_map(imaging.dilate(head * maps.person, 1), shape)
+        return cls(person, bound, person, imaging.resize_map(parts, shape), head, up, nowhere, nowhere)
 
     @classmethod
     def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], other: Mask, new: Mask) -> Opinion:
@@ -58,6 +63,7 @@ class Opinion(NamedTuple):
             np.where(is_known, np.maximum(one.bound, two.bound), np.float32(1)),
             np.minimum(one.alone, two.alone),
             np.where(one.person >= two.person, one.parts, two.parts),
+            np.maximum(one.head, two.head),
             (one.up + two.up) * np.float32(0.5),
             one.is_sharp | two.is_sharp,
             (one.is_stale & two.is_stale) | other,
@@ -70,6 +76,11 @@ class Opinion(NamedTuple):
     @property
     def grid(self) -> tuple[int, int]:
         return self.person.shape[0], self.person.shape[1]
+
+    @property
+    def patch(self) -> float:
+        """The side of a patch in cells, if this is the opinion on a whole frame."""
+        return float(np.sqrt(self.person.size / PATCHES))
 
     def within(self, window: Box) -> Opinion:
         """Views of the maps in a window."""
@@ -91,7 +102,7 @@ class Opinion(NamedTuple):
         old, new = opinion.within(box), [each[slices(box, window)] for each in close]
         clear = old.person * (old.person >= _CLEAR)
         old.person[:], old.bound[:] = np.maximum(clear, new[0]), np.maximum(clear, new[1])
-        old.parts[:] = new[3]
+        old.parts[:], old.head[:] = new[3], np.maximum(old.head, new[4])
         return opinion
 
     def without(self, box: Box) -> Opinion:

@@ -31,10 +31,9 @@ from ..scene.scene import (
     united,
     whole,
 )
-from .opinion import Opinion
+from .opinion import PATCHES, STALE, Opinion
 
-PATCHES, _QUICK_PATCHES = 448, 220  # of a look of DINOv2 at a whole frame, and at most at a place in doubt
-_STALE = 0.02  # share of a place that must look different for DINOv2 to look at it again
+_QUICK_PATCHES = 220  # of a look of DINOv2 at a place in doubt, at most
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
 _DISPUTED = 0.35  # score from which DINOv2 must look closely before it overrules the segmenter
@@ -127,6 +126,10 @@ class PeopleFinder:
         certain = union((each for each in found if each.score >= _CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
 
+    def quick_opinion(self, frame: UInt8Array) -> Opinion:
+        """What DINOv2 sees in a frame at a resolution that is enough for large people."""
+        return self._opinion(frame, whole(grid_of(*frame.shape[:2])), _QUICK_PATCHES)
+
     def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:
         """Whether the segmenter, looking at these boxes of a frame, takes any of the cells of a mask for a person."""
         for box in places:
@@ -171,7 +174,8 @@ class PeopleFinder:
         if (turn := int(shares.argmax())) and shares[turn] > 0.5:
             upright = self.classifier(np.ascontiguousarray(np.rot90(image, turn)), patches)
             person, parts = (np.rot90(each, -turn) for each in upright[:2])
-            maps = maps._replace(person=(maps.person + person) * np.float32(0.5), parts=parts)
+            both = Opinion.of(maps._replace(person=(maps.person + person) * np.float32(0.5), parts=parts), shape)
+            return both._replace(head=np.maximum(both.head, Opinion.of(maps, shape).head))
         return Opinion.of(maps, shape)
 
     def _segment(self, frame: UInt8Array, window: Box, turn: int, side: int) -> Segmentation:
@@ -256,9 +260,9 @@ def _in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], is_
     large = (box for box in (*places, *(each.box for each in found)) if not _is_small(box, grid))
     unsure = (box for box in large if box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1)
     doubtful = seen & ~union(found, grid)
-    doubtful &= doubtful.mean() > 1 / PATCHES and is_stale[doubtful].mean() > _STALE
+    doubtful &= doubtful.mean() > 1 / PATCHES and is_stale[doubtful].mean() > STALE
     for box in filter(None, (grown(each, 0, grid) for each in unsure)):
-        doubtful[slices(box)] |= is_stale[slices(box)].mean() > _STALE
+        doubtful[slices(box)] |= is_stale[slices(box)].mean() > STALE
     rows, columns = imaging.box_of(doubtful, min(grid) // 6)
     return (columns.start, rows.start, columns.stop, rows.stop) if doubtful.any() else None
 
@@ -278,7 +282,7 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
     strongest = reduce(np.maximum, shares).clip(_OWNED)
     cosines = found.parts * np.where(np.isin(np.arange(1, FRINGE), HEAD), np.float32(_HEAD_GAIN), np.float32(1))
     parts = imaging.resize_map(np.where(cosines.max(2) >= _PART, 1 + cosines.argmax(2), 0).astype(np.uint8), shape)
-    parts, patch = np.where(parts, parts, local.parts), (opinion.person.size / PATCHES) ** 0.5
+    parts, patch = np.where(parts, parts, local.parts), opinion.patch
     is_arm = _thin_arms(found.parts, shape) & (local.bound >= _THIN) & (person >= _OWNED)
     for score, whole_share in zip(found.boxes[:, 4].tolist(), shares, strict=True):
         is_possible = whole_share >= strongest / 2
@@ -354,7 +358,7 @@ def _with_unclaimed(
 
 def _with_room(person: Detection, opinion: Opinion) -> Detection:
     """Of somebody uncertain, the segmenter often has only a part. Cover half a patch more, unless DINOv2 objects."""
-    room = min((opinion.person.size / PATCHES) ** 0.5 / 2, max(person.cells.shape) / 6)
+    room = min(opinion.patch / 2, max(person.cells.shape) / 6)
     box, is_small = grown(person.box, int(room) + 1, opinion.grid), _is_small(person.box, opinion.grid)
     if box is None or person.score >= (_SURE if is_small else _CERTAIN):
         return person

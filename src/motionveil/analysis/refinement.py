@@ -26,6 +26,7 @@ from ..scene.scene import (
     Sighting,
     Track,
     area,
+    has_values,
     intersection,
     joined_spans,
     shared_cells,
@@ -121,8 +122,8 @@ def _handedness(person: Detection) -> float:
     size = max(1, int(person.silhouette.sum()))
     shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / size
     palm = 0.0 if person.keypoints is None else max(size_of_hand(person.keypoints[each]) for each in HANDS)
-    # Legs that pass the camera have a hand beside them, but a small one.
-    has_fingers = palm**2 > 0.2 * shares[_LEG] * size and shares[_TORSO] < 0.25
+    # Legs, arms and heads near the camera have a hand beside them, but a small one.
+    has_fingers = palm**2 > (0.2 * shares[_LEG] + 0.3 * shares[[*HEAD, _ARM]].sum()) * size and shares[_TORSO] < 0.25
     is_hand = has_fingers or shares[_HAND] + shares[_ARM] > 0.8
     return 1.0 if is_hand else -float(shares[[*HEAD]].sum() + (palm > 0))
 
@@ -207,8 +208,10 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        is_hand = summary.handedness > 0 and each.head is None  # a lone hand is a hand, whatever the parts say
-        cells = np.where(each.silhouette, np.uint8(_HAND), each.cells) if is_hand else each.cells
+        cells = each.cells
+        if summary.handedness > 0:  # a lone hand is a hand, whatever the parts say
+            stays = has_values(cells, (0, FRINGE) if each.head is None else (0, FRINGE, *HEAD))
+            cells = np.where(stays, cells, np.uint8(_HAND))
         detections.append(replace(each, cells=cells, number=summary.number, is_recognised=is_recognised))
     return replace(keyframe, detections=tuple(detections))
 

@@ -225,8 +225,12 @@ def _body(
     elif _is_bare(person):
         bare = [_HAND, _ARM, *HEAD[1:]] if head is None else [_HAND]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
+        # Drawn fingers replace those of the silhouette. If there is much more of it, that would sever an arm.
+        room = float(
+            np.interp(person.shares.sum() / sum((size_of_hand(each) ** 2 for each in hands), 1.0), (2, 3), (0.55, 0))
+        )
         fingers = (
-            Stroke(_points(hand[[*each[1:]]]), [0.55 * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
+            Stroke(_points(hand[[*each[1:]]]), [room * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
         )
         shape = cv2.subtract(shape, cv2.min(window.mask(fingers), skin))
     if pose.head is None and not hands and person.box[1] > 0:

@@ -1,0 +1,69 @@
+"""DINOv2 corrects the outlines and parts of people in close-up."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.close_ups import with_close_ups
+from motionveil.analysis.opinion import Opinion
+from motionveil.networks.dinov2 import PersonMaps
+from motionveil.scene.scene import FRINGE, Detection
+
+from .test_plausibility import standing
+
+HAIR, CHEEK, HAND, TORSO, LEG = (1 + BODY_PARTS.index(name) for name in ("hair", "cheek", "hand", "torso", "leg"))
+
+
+def opinion_of(part: int, beside: float = 0.99, head: int = 0) -> Opinion:
+    """Somebody in the left half of 200 by 200 cells. beside: the probability in the right half. head: its rows."""
+    person, parts = np.full((50, 50), 0.99, np.float32), np.full((50, 50), part)
+    person[:, 25:], parts[: head // 4] = beside, HAIR
+    maps = PersonMaps(person, np.eye(len(BODY_PARTS), dtype=np.float32)[parts - 1], np.zeros((50, 50, 2), np.float32))
+    return Opinion.of(maps, (200, 200))
+
+
+def close_up(part: int) -> Detection:
+    return Detection(0, 0, np.full((180, 150), part, np.uint8), 0.8)
+
+
+def corrected(opinion: Opinion, *people: Detection) -> Detection:
+    result = with_close_ups(people, opinion, lambda: pytest.fail("the opinion is not stale"))[0]
+    assert np.array_equal(result.cells > 0, people[0].cells > 0)
+    return result
+
+
+@pytest.mark.parametrize(("found", "part"), [(TORSO, LEG), (HAIR, LEG), (CHEEK, CHEEK), (HAND, HAND)])
+def test_parts_are_renamed_except_faces_and_hands(found: int, part: int) -> None:
+    assert (corrected(opinion_of(LEG), close_up(found)).cells == part).all()
+
+
+@pytest.mark.parametrize(("seen", "cell"), [(TORSO, FRINGE), (LEG, LEG), (HAND, HAND)])
+def test_a_table_is_covered_but_not_drawn_and_thin_limbs_stay(seen: int, cell: int) -> None:
+    assert corrected(opinion_of(seen, beside=0.6), close_up(TORSO)).cells[90, [50, 130]].tolist() == [seen, cell]
+
+
+def test_a_head_of_which_dinov2_sees_a_part_stays_a_head() -> None:
+    assert corrected(opinion_of(TORSO, head=40), close_up(HAIR)).cells[[55, 120], 50].tolist() == [HAIR, TORSO]
+
+
+def test_the_fringe_is_drawn_unless_it_may_be_a_neighbour() -> None:
+    person, neighbour = close_up(TORSO), Detection(100, 150, np.full((20, 40), TORSO, np.uint8), 0.5)
+    person.cells[:, 100:] = FRINGE
+    cells = corrected(opinion_of(TORSO, head=40), person, neighbour).cells
+    assert cells[[20, 100, 160], 120].tolist() == [FRINGE, TORSO, FRINGE]
+
+
+def test_those_who_are_whole_or_small_or_have_joints_stay_as_they_are() -> None:
+    large = close_up(TORSO)
+    for each in (replace(large, left=9, top=9), replace(large, cells=large.cells[:30, :30]), standing(top=0)):
+        assert corrected(opinion_of(LEG), each) is each
+
+
+def test_a_stale_opinion_is_renewed_but_its_heads_count() -> None:
+    stale = opinion_of(TORSO, head=40)._replace(is_stale=np.ones((200, 200), np.uint8))
+    (person,) = with_close_ups([close_up(HAIR)], stale, lambda: opinion_of(LEG))
+    assert person.cells[[20, 120], 50].tolist() == [HAIR, LEG]
