@@ -78,9 +78,10 @@ def test_a_shoulder_that_is_found_on_its_own_is_still_drawn_unless_it_is_somebod
     assert [*smoothed(keyframes, Tuning())][12].detections[0].silhouette.sum() == 100 * width
 
 
-@pytest.mark.parametrize(("top", "rows"), [(60, 100), (135, 70)])
-def test_a_piece_is_drawn_only_if_it_connects_head_and_legs(top: int, rows: int) -> None:
+@pytest.mark.parametrize(("top", "rows"), [(60, 100), (145, 70)])
+def test_a_piece_in_the_first_keyframe_is_drawn_only_if_it_is_theirs_later(top: int, rows: int) -> None:
     ends, piece = replace(person(), number=1), replace(person(), top=top, cells=person().cells[:30], track=2)
     ends.cells[20:50] = 0
-    (keyframe,) = smoothed([replace(keyframes_of([ends])[0], detections=(ends, piece))], Tuning())
+    first, *later = keyframes_of([replace(person(), number=1) for _ in range(3)])
+    keyframe, *_ = smoothed([replace(first, detections=(ends, piece)), *later], Tuning())
     assert keyframe.detections[0].silhouette.sum() == 60 * rows

@@ -10,7 +10,6 @@ from itertools import compress, starmap
 import cv2
 import numpy as np
 
-from .. import imaging
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import displacements, grown, moved
@@ -68,11 +67,12 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             continue
         others = [each for each in keyframe.detections if each is not person and each.label == PERSON]
         pieces = [each for each in others if not (each.number or each.is_assumed)]
-        people[index] = reduce(_with_link, pieces, person)
         if not (pieces or still.within(person.box)[person.cells == FRINGE].any()):
             continue
         track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
         before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
+        if pieces:  # at the ends of a track, one side must do
+            before, after = before or after[::-1], after or before[::-1]
         if not (before and after):
             continue
         earlier, later = reduce(united, before[::-1]), reduce(united, after)
@@ -84,19 +84,8 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
                 is_theirs = is_theirs & has_values(other.within(box), (0, FRINGE))
             elif other in pieces:
                 is_free |= has_values(other.within(box), range(1, FRINGE))
-        people[index] = united(people[index], cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
+        people[index] = united(person, cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
     return replace(keyframe, detections=tuple(people))
-
-
-def _with_link(person: Detection, piece: Detection) -> Detection:
-    """A smaller piece that connects two parts of somebody is theirs."""
-    area = person.silhouette.sum()
-    if piece.silhouette.sum() > area or not intersection(person.box, piece.box):
-        return person
-    both = united(person, replace(piece, score=0))
-    sizes = (np.bincount(imaging.components(each.silhouette).ravel())[1:] for each in (person, both))
-    before, after = ((each > 0.03 * area).sum() for each in sizes)
-    return both if after < before else person
 
 
 def _still(near: Sequence[Keyframe]) -> Mask:
