@@ -33,7 +33,7 @@ from motionveil.scene.keypoints import (
 from motionveil.scene.scene import HEAD, Detection
 
 from .test_plausibility import standing, with_hair
-from .test_smoothing import TORSO, keyframes_of, person
+from .test_smoothing import LEG, TORSO, keyframes_of, person
 
 
 def walker(shift: float = 0, wrist: float = 1, left: int = 0) -> Detection:
@@ -217,3 +217,16 @@ def test_a_head_stays_if_the_mask_lacks_it_only_for_an_instant(length: int, stay
 def test_a_face_does_not_vanish_for_a_moment() -> None:
     people = calmed([standing(eyes=1 if each == "f" else -1) for each in "fff...fff..."])
     assert "".join(".f"[int(np.array(each.head)[-2] >= 0)] for each in people) == "fffffffff..."
+
+
+@pytest.mark.parametrize(("part", "confidence"), [(LEG, FAINT), (TORSO, 1)])
+def test_a_hand_beside_a_pair_of_legs_is_covered_but_not_drawn(part: int, confidence: float) -> None:
+    (hand,) = decided([person(part, HANDS[0], 15) for _ in range(11)])[5].hands
+    assert hand[0, 2] == pytest.approx(confidence)
+
+
+@pytest.mark.parametrize(("left", "has_eyes"), [(20, True), (110, False)])
+def test_a_large_face_does_not_follow_its_track_across_the_frame(left: int, has_eyes: bool) -> None:
+    face, hair = np.array(Head(45, 85, 42, 0, 1, 0, 0, -1, 0.5), np.float32), person(HEAD[0], width=90)
+    people = [replace(hair, left=0, head=face) if index < 10 else replace(hair, left=left) for index in range(20)]
+    assert (Head(*np.array(decided(people)[15].head)).eyes >= 0) == has_eyes

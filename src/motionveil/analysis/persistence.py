@@ -51,7 +51,8 @@ _CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, 
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
 _FACE = 3.0  # weight of the face network against the pose network, on which way a head is turned
 _PROFILE = 0.3  # `Head.ahead_z` up to which a head is seen from the side
-_TORSO = 1 + BODY_PARTS.index("torso")
+_LEGS = 0.3  # least share of legs in a pair of legs
+_TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
 _BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
 _LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
 
@@ -220,7 +221,9 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     seconds, has_joints = np.array([each.seconds for each in track]), points[:, BODY].any((1, 2))
     has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
     if not person.has_joints:
-        for hand, is_found in zip(HANDS, has_hands.T, strict=True):
+        # Beside a pair of legs that passes the camera, a hand without an arm would float.
+        are_legs = sum((each.person.cells == _LEG).sum() - _LEGS * each.person.silhouette.sum() for each in track) > 0
+        for hand, is_found in zip(HANDS, has_hands.T & ~(are_legs & (person.head is None)), strict=True):
             if not holds(np.where(is_found, seconds, _MISSED * seconds).tolist(), index, 2 * cost):
                 keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
         return replace(person, keypoints=keypoints)
@@ -336,8 +339,10 @@ def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
     """The head of another time in the place of a guess, or else in its old place if the parts still show one there."""
     head = _head_of(then)
     head = head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0)
-    if guess and _are_alike(guess, head):
+    # In a close-up, a head that is far away is something else, to which the track has passed.
+    reach = 2 * head.radius if head.radius > _CLOSE_UP * now.rows else np.inf
+    if guess and _are_alike(guess, head) and np.hypot(guess.x - head.x, guess.y - head.y) < reach:
         return head._replace(x=guess.x, y=guess.y)
-    x, y = head[:2] + now.centre - then.centre
+    x, y = head[:2] + (now.centre - then.centre) * (np.linalg.norm(now.centre - then.centre) < reach)
     head = max(head, head._replace(x=x, y=y), key=lambda each: share_under(each, now.person, HEAD))
     return head if share_under(head, now.person, HEAD) > 0.25 and share_under(head, now.person) > 0.6 else None

@@ -101,9 +101,10 @@ class Skeleton(StandIn):
         return draw
 
 
-def _depth(person: Silhouette) -> tuple[bool, int]:
-    """Sorts people from back to front. Where two claim one place, joints are the better evidence."""
-    return person.keypoints is not None and bool(person.keypoints[BODY].any()), person.box[3]
+def _depth(person: Silhouette) -> tuple[bool, bool, int]:
+    """Sorts people from back to front. Where two claim one place, joints and a face are the better evidence."""
+    has_face = person.head is not None and Head(*person.head.tolist()).eyes >= 0
+    return person.keypoints is not None and bool(person.keypoints[BODY].any()), has_face, person.box[3]
 
 
 def _still(person: Silhouette) -> Silhouette:
