@@ -59,7 +59,7 @@ def test_the_fringe_is_drawn_unless_it_may_be_a_neighbour() -> None:
 
 def test_those_who_are_whole_or_small_or_have_joints_stay_as_they_are() -> None:
     large = close_up(TORSO)
-    for each in (replace(large, left=9, top=9), replace(large, cells=large.cells[:30, :30]), standing(top=0)):
+    for each in (replace(large, left=9, top=9), replace(large, cells=large.cells[:30, :30]), standing(top=60)):
         assert corrected(opinion_of(LEG), each) is each
 
 
@@ -67,3 +67,7 @@ def test_a_stale_opinion_is_renewed_but_its_heads_count() -> None:
     stale = opinion_of(TORSO, head=40)._replace(is_stale=np.ones((200, 200), np.uint8))
     (person,) = with_close_ups([close_up(HAIR)], stale, lambda: opinion_of(LEG))
     assert person.cells[[20, 120], 50].tolist() == [HAIR, LEG]
+
+
+def test_joints_that_are_made_up_for_a_pair_of_legs_do_not_count() -> None:
+    assert (corrected(opinion_of(LEG), standing(top=0)).cells == LEG).all()

@@ -15,7 +15,7 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Mask, UInt8Array
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, slices, whole
 from .opinion import STALE, Opinion
-from .plausibility import has_face
+from .plausibility import has_face, within_frame
 
 _LARGE = 4.0  # least root of the area of a close-up, in patches
 _PRIOR, _LEVEL = 0.5, 2.0  # in logits: the weight of the segmenter's outline, and the highest level of DINOv2's
@@ -54,7 +54,7 @@ def _is_close_up(person: Detection, opinion: Opinion) -> bool:
 def _has_sure_joints(person: Detection) -> bool:
     """Whether a high score, a face or legs bear out the pose network, whose outlines are finer."""
     has_legs = (person.cells == _LEG).sum() > _OF_LEGS / 2 * person.silhouette.sum()
-    return person.has_joints and bool(person.score >= _SURE or has_face(person) or has_legs)
+    return within_frame(person).has_joints and bool(person.score >= _SURE or has_face(person) or has_legs)
 
 
 def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion) -> Detection:
