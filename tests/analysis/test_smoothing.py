@@ -85,3 +85,10 @@ def test_a_piece_in_the_first_keyframe_is_drawn_only_if_it_is_theirs_later(top: 
     first, *later = keyframes_of([replace(person(), number=1) for _ in range(3)])
     keyframe, *_ = smoothed([replace(first, detections=(ends, piece)), *later], Tuning())
     assert keyframe.detections[0].silhouette.sum() == 60 * rows
+
+
+def test_a_head_that_joins_the_track_of_a_hand_stays_a_head() -> None:
+    owner, summaries = person(width=120), dict[int, Summary]()
+    owner.cells[:30] = HEAD[0]
+    *_, last = summarise(keyframes_of([*[person(HAND)] * 5, owner]), summaries, Tuning())
+    assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].cells[:30] == HEAD[0]).all()
