@@ -71,3 +71,9 @@ def test_a_stale_opinion_is_renewed_but_its_heads_count() -> None:
 
 def test_joints_that_are_made_up_for_a_pair_of_legs_do_not_count() -> None:
     assert (corrected(opinion_of(LEG), standing(top=0)).cells == LEG).all()
+
+
+def test_a_stale_opinion_does_not_rename_the_head_of_a_neighbour() -> None:
+    stale, neighbour = opinion_of(TORSO), Detection(155, 50, np.full((60, 40), HAIR, np.uint8), 0.8)
+    stale.is_stale[:, 155:] = 1
+    assert (with_close_ups([close_up(TORSO), neighbour], stale, lambda: opinion_of(HAIR))[1].cells == HAIR).all()

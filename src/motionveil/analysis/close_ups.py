@@ -30,14 +30,14 @@ _HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
 
 def with_close_ups(people: Sequence[Detection], opinion: Opinion, look: Callable[[], Opinion]) -> list[Detection]:
     """The people in a frame, with DINOv2's outlines and parts for close-ups. look: renews a stale opinion."""
-    chosen = [each for each in people if _is_close_up(each, opinion) and not _has_sure_joints(each)]
-    if not chosen:
+    chosen = [each for each in people if _size(each, opinion) >= _LARGE and not _has_sure_joints(each)]
+    if not any(_is_cut_off(each, opinion.grid) for each in chosen):
         return [*people]
     if any(opinion.is_stale[slices(each.box)][each.silhouette].mean() > STALE for each in chosen):
         opinion = (new := look())._replace(head=np.maximum(new.head, opinion.head))
     people = [*people]
     for index, person in enumerate(people):
-        if _size(person, opinion) >= _LARGE and not _has_sure_joints(person):
+        if person in chosen:
             people[index] = _redrawn(person, [each for each in people if each is not person], opinion)
     return people
 
@@ -46,9 +46,8 @@ def _size(person: Detection, opinion: Opinion) -> float:
     return float(np.sqrt(np.count_nonzero(person.silhouette)) / opinion.patch)
 
 
-def _is_close_up(person: Detection, opinion: Opinion) -> bool:
-    """Whether somebody is large, and cut off by the frame."""
-    return _size(person, opinion) >= _LARGE and bool(abs(np.subtract(person.box, whole(opinion.grid))).min() <= 1)
+def _is_cut_off(person: Detection, grid: tuple[int, int]) -> bool:
+    return bool(abs(np.subtract(person.box, whole(grid))).min() <= 1)
 
 
 def _has_sure_joints(person: Detection) -> bool:
