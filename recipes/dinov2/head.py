@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 import onnx
@@ -42,18 +42,36 @@ class Head(nn.Module):
     def graph(self, names: Sequence[str]) -> onnx.ModelProto:
         """The head with the trunk's outputs of these names as inputs. Its outputs have their channels last."""
         writer = GraphWriter()
-        gain = writer.constant(np.ones(CHANNELS, np.float32))
-        tokens = writer.node("Concat", [writer.node("LayerNormalization", [name, gain]) for name in names], axis=3)
-        x = writer.node("Transpose", [tokens], perm=[0, 3, 1, 2])
+        x = joined_tokens(writer, names)
         x = writer.node("Relu", [writer.convolution(x, self.reduce)])
         x = writer.node("Add", [x, writer.node("Relu", [writer.convolution(x, self.context)])])
         cells = writer.node("DepthToSpace", [writer.convolution(x, self.cells)], blocksize=CELLS, mode="CRD")
-        results = {"cells": cells, "up": writer.convolution(x, self.up)}
-        writer.nodes += [helper.make_node("Transpose", [x], [name], perm=[0, 2, 3, 1]) for name, x in results.items()]
-        inputs = [helper.make_tensor_value_info(name, TensorProto.FLOAT, [1, "h", "w", CHANNELS]) for name in names]
-        outputs = [helper.make_tensor_value_info(name, TensorProto.FLOAT, [1, None, None, None]) for name in results]
-        graph = helper.make_graph(writer.nodes, "dinov2_people", inputs, outputs, writer.constants)
-        return helper.make_model(graph, opset_imports=[helper.make_opsetid("", 20)], ir_version=9)
+        return model_of(writer, "dinov2_people", names, {"cells": cells, "up": writer.convolution(x, self.up)})
+
+    def loss(self, tokens: Tensor, labels: Tensor, angles: Tensor) -> Tensor:
+        """See `loss_of`."""
+        cells, up = self(tokens)
+        return loss_of(cells, up, labels, angles)
+
+
+def normalised(writer: GraphWriter, x: str, channels: int) -> str:
+    """Layer normalisation without weights."""
+    return writer.node("LayerNormalization", [x, writer.constant(np.ones(channels, np.float32))])
+
+
+def joined_tokens(writer: GraphWriter, names: Sequence[str]) -> str:
+    """The input of a head, from the trunk's outputs of these names."""
+    tokens = writer.node("Concat", [normalised(writer, name, CHANNELS) for name in names], axis=3)
+    return writer.node("Transpose", [tokens], perm=[0, 3, 1, 2])
+
+
+def model_of(writer: GraphWriter, title: str, names: Sequence[str], results: Mapping[str, str]) -> onnx.ModelProto:
+    """A head from the inputs of these names to these results, which get their channels last."""
+    writer.nodes += [helper.make_node("Transpose", [x], [name], perm=[0, 2, 3, 1]) for name, x in results.items()]
+    inputs = [helper.make_tensor_value_info(name, TensorProto.FLOAT, [1, "h", "w", CHANNELS]) for name in names]
+    outputs = [helper.make_tensor_value_info(name, TensorProto.FLOAT, [1, None, None, None]) for name in results]
+    graph = helper.make_graph(writer.nodes, title, inputs, outputs, writer.constants)
+    return helper.make_model(graph, opset_imports=[helper.make_opsetid("", 20)], ir_version=9)
 
 
 def loss_of(cells: Tensor, up: Tensor, labels: Tensor, angles: Tensor) -> Tensor:

@@ -41,7 +41,7 @@ def random_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generato
         alpha = cv2.blur(is_person(labels).astype(np.float32), (2, 2))[..., None]
         image = (room + alpha * (image.astype(np.float32) - room)).astype(np.uint8)
         labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
-    return View(_degraded(image, random), _cells(labels), float(angle))
+    return View(degraded(image, random), on_cells(labels), float(angle))
 
 
 def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
@@ -65,7 +65,7 @@ def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generat
         (room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5)
     )
     labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
-    return View(_degraded(image, random), _cells(labels), float(angle))
+    return View(degraded(image, random), on_cells(labels), float(angle))
 
 
 def close_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
@@ -82,10 +82,10 @@ def close_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator
     source = cv2.GaussianBlur(photo.images[0], (0, 0), max(0.3, 0.3 * side / pixels))
     image = cv2.warpAffine(source, matrix, (pixels, pixels), borderValue=source.mean((0, 1)).tolist())
     labels = cv2.warpAffine(photo.labels, matrix, (pixels, pixels), flags=cv2.INTER_NEAREST, borderValue=IGNORE)
-    return View(_degraded(_coarse(image, random.uniform(1, 4)), random), _cells(labels), float(np.radians(angle)))
+    return View(degraded(_coarse(image, random.uniform(1, 4)), random), on_cells(labels), float(np.radians(angle)))
 
 
-def _cells(labels: np.ndarray) -> np.ndarray:
+def on_cells(labels: np.ndarray) -> np.ndarray:
     size = labels.shape[1] // PATCH * CELLS, labels.shape[0] // PATCH * CELLS
     return cv2.resize(labels, size, interpolation=cv2.INTER_NEAREST_EXACT)
 
@@ -123,7 +123,7 @@ def _cropped(
     return image, labels
 
 
-def _degraded(image: np.ndarray, random: np.random.Generator) -> np.ndarray:
+def degraded(image: np.ndarray, random: np.random.Generator) -> np.ndarray:
     pixels: np.ndarray = image.astype(np.float32) * random.uniform(0.85, 1.15, 3).astype(np.float32)
     if random.random() < 0.15:
         pixels[:] = pixels.mean(2, keepdims=True)

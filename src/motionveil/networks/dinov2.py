@@ -15,6 +15,7 @@ from .weights import ASSETS
 NAME, PATCH, BLOCKS = "dinov2_vits14", 14, 12
 TRUNK_PATH, HEAD_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.onnx"
 PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trunk that the head reads
+OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
 
 
 class PersonMaps(NamedTuple):
@@ -31,19 +32,42 @@ class PersonMaps(NamedTuple):
     up: Float32Array
 
 
+class OwnerMaps(NamedTuple):
+    """Who is who among the large people in an image. All are float32, on grids that span it.
+
+    Attributes:
+        logits: (h, w), of a person. Outlines are finer than those of `PersonMaps`, but small people may be missing.
+        embeddings: (h / 2, w / 2, 16). Two cells probably have the same owner if these are less than 1 apart.
+    """
+
+    logits: Float32Array
+    embeddings: Float32Array
+
+
 class PersonClassifier:
     """Tells people from things, in any pose and orientation. threads: see `load_network`."""
 
     def __init__(self, *, threads: int | None = None) -> None:
-        self._trunk = load_network(FileSource(TRUNK_PATH, PEOPLE_TOKENS, dynamic=True, compact=True), threads=threads)
+        self._trunk = load_network(FileSource(TRUNK_PATH, OWNERS_TOKENS, dynamic=True, compact=True), threads=threads)
         self._head = load_network(FileSource(HEAD_PATH, dynamic=True), threads=threads)
+        self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
         """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
+        return self._maps(self._tokens(image, patches))
+
+    def with_owners(self, image: UInt8Array, patches: int) -> tuple[PersonMaps, OwnerMaps]:
+        """Like a call, but also tells large people from each other."""
+        logits, embeddings = self._owners(*(tokens := self._tokens(image, patches)))
+        return self._maps(tokens), OwnerMaps(logits[0, ..., 0], embeddings[0])
+
+    def _tokens(self, image: UInt8Array, patches: int) -> tuple[Any, ...]:
         scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5
         rows, columns = (int(np.clip(round(side * scale), 2, patches // 2)) for side in image.shape[:2])
-        tokens = self._trunk(imaging.resize_image(image, (rows * PATCH, columns * PATCH))[None])
-        logits, up = (each[0] for each in self._head(*tokens))
+        return self._trunk(imaging.resize_image(image, (rows * PATCH, columns * PATCH))[None])
+
+    def _maps(self, tokens: tuple[Any, ...]) -> PersonMaps:
+        logits, up = (each[0] for each in self._head(*tokens[-len(PEOPLE_TOKENS) :]))
         odds = np.exp(logits.clip(-30, 30))
         parts = odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True)
         return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
