@@ -11,6 +11,7 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
+from motionveil.rendering.cover import cells_of
 from motionveil.scene.keypoints import BODY, HANDS, KEYPOINTS, Head
 from motionveil.scene.scene import HEAD, Detection, Keyframe
 
@@ -43,7 +44,7 @@ def test_what_joins_a_still_person_for_a_moment_is_covered_but_not_drawn() -> No
 def test_legs_beside_a_small_hand_are_no_hand(size: float, part: int) -> None:
     keyframes, summaries = keyframes_of([person(LEG, HANDS[0], size)] * 5), dict[int, Summary]()
     *_, last = summarise(keyframes, summaries, Tuning())
-    assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].cells == part).all()
+    assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].as_drawn().cells == part).all()
 
 
 def test_legs_that_are_missed_for_a_moment_stay_covered_though_they_move() -> None:
@@ -87,8 +88,10 @@ def test_a_piece_in_the_first_keyframe_is_drawn_only_if_it_is_theirs_later(top: 
     assert keyframe.detections[0].silhouette.sum() == 60 * rows
 
 
-def test_a_head_that_joins_the_track_of_a_hand_stays_a_head() -> None:
-    owner, summaries = person(width=120), dict[int, Summary]()
+@pytest.mark.parametrize(("part", "rows"), [(HEAD[0], 30), (LEG, 70), (HAND, 100)])
+def test_what_joins_the_track_of_a_hand_is_covered_under_both_names(part: int, rows: int) -> None:
+    owner, summaries = person(LEG), dict[int, Summary]()
     owner.cells[:30] = HEAD[0]
     *_, last = summarise(keyframes_of([*[person(HAND)] * 5, owner]), summaries, Tuning())
-    assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].cells[:30] == HEAD[0]).all()
+    people = numbered(last, resolve(summaries, Tuning()), Tuning()).detections
+    assert cells_of(people, last.grid, [part]).sum() == 60 * rows

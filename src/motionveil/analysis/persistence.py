@@ -223,7 +223,8 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     if not person.has_joints:
         # Beside a pair of legs that passes the camera, a hand without an arm would float.
         are_legs = sum((each.person.cells == _LEG).sum() - _LEGS * each.person.silhouette.sum() for each in track) > 0
-        for hand, is_found in zip(HANDS, has_hands.T & ~(are_legs & (person.head is None)), strict=True):
+        would_float = bool(are_legs) and person.head is None and not person.is_hand
+        for hand, is_found in zip(HANDS, has_hands.T & (not would_float), strict=True):
             if not holds(np.where(is_found, seconds, _MISSED * seconds).tolist(), index, 2 * cost):
                 keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
         return replace(person, keypoints=keypoints)

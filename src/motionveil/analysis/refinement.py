@@ -26,7 +26,6 @@ from ..scene.scene import (
     Sighting,
     Track,
     area,
-    has_values,
     intersection,
     joined_spans,
     shared_cells,
@@ -208,13 +207,8 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        cells = each.cells
-        if summary.handedness > 0:  # a lone hand is a hand, whatever the parts say
-            # The track of an arm can take in its owner, whose head must stay one to be hidden as such.
-            is_more = each.silhouette.sum() > 0.2 * keyframe.changed.size and _handedness(each) <= 0
-            stays = has_values(cells, (0, FRINGE, *HEAD) if is_more or each.head is not None else (0, FRINGE))
-            cells = np.where(stays, cells, np.uint8(_HAND))
-        detections.append(replace(each, cells=cells, number=summary.number, is_recognised=is_recognised))
+        is_hand = summary.handedness > 0
+        detections.append(replace(each, number=summary.number, is_recognised=is_recognised, is_hand=is_hand))
     return replace(keyframe, detections=tuple(detections))
 
 

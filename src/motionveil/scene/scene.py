@@ -53,6 +53,7 @@ class Detection:
         is_assumed: Whether it was carried over from another keyframe, because the networks missed it in this one.
         is_recognised: Whether its colours fit its own track at least as well as any other.
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
+        is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
     """
 
     left: int
@@ -68,6 +69,7 @@ class Detection:
     is_assumed: bool = False
     is_recognised: bool = True
     vagueness: float = 0.0
+    is_hand: bool = False
 
     @property
     def box(self) -> Box:
@@ -97,6 +99,13 @@ class Detection:
     def as_fringe(self) -> Detection:
         """A copy that is covered, but not drawn."""
         return replace(self, cells=(self.cells > 0) * np.uint8(FRINGE))
+
+    def as_drawn(self) -> Detection:
+        """A copy with the parts that its figure has: a lone hand is a hand, whatever the networks call its cells."""
+        if not self.is_hand:
+            return self
+        stays = has_values(self.cells, (0, FRINGE) if self.head is None else (0, FRINGE, *HEAD))
+        return replace(self, cells=np.where(stays, self.cells, np.uint8(1 + BODY_PARTS.index("hand"))))
 
     def shifted(self, x: float, y: float) -> Detection:
         """A copy that is moved by whole cells, without landmarks."""

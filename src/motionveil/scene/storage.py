@@ -60,7 +60,7 @@ _DAMAGE = (
     OverflowError,
 )
 _ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(Head._fields),)}
-_PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised", "vagueness")
+_PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised", "vagueness", "is_hand")
 
 
 @dataclass(frozen=True)
