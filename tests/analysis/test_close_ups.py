@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.close_ups import with_close_ups
+from motionveil.analysis.close_ups import has_close_ups, with_close_ups
 from motionveil.analysis.opinion import Opinion
-from motionveil.networks.dinov2 import PersonMaps
+from motionveil.networks.dinov2 import OwnerMaps, PersonMaps
 from motionveil.scene.scene import FRINGE, Detection
 
 from .test_plausibility import standing
@@ -31,7 +31,8 @@ def close_up(part: int) -> Detection:
 
 
 def corrected(opinion: Opinion, *people: Detection) -> Detection:
-    result = with_close_ups(people, opinion, lambda: pytest.fail("the opinion is not stale"))[0]
+    owners = OwnerMaps(np.log(opinion.person / (1 - opinion.person)), np.zeros((25, 25, 16), np.float32))
+    result = with_close_ups(people, opinion, owners)[0]
     assert np.array_equal(result.cells > 0, people[0].cells > 0)
     return result
 
@@ -41,8 +42,8 @@ def test_parts_are_renamed_except_faces_and_hands(found: int, part: int) -> None
     assert (corrected(opinion_of(LEG), close_up(found)).cells == part).all()
 
 
-@pytest.mark.parametrize(("seen", "cell"), [(TORSO, FRINGE), (LEG, LEG), (HAND, HAND)])
-def test_a_table_is_covered_but_not_drawn_and_thin_limbs_stay(seen: int, cell: int) -> None:
+@pytest.mark.parametrize(("seen", "cell"), [(TORSO, FRINGE), (HAND, HAND)])
+def test_a_table_is_covered_but_not_drawn_and_hands_stay(seen: int, cell: int) -> None:
     assert corrected(opinion_of(seen, beside=0.6), close_up(TORSO)).cells[90, [50, 130]].tolist() == [seen, cell]
 
 
@@ -57,15 +58,16 @@ def test_the_fringe_is_drawn_unless_it_may_be_a_neighbour() -> None:
     assert cells[[20, 100, 160], 120].tolist() == [FRINGE, TORSO, FRINGE]
 
 
-def test_those_who_are_whole_or_small_or_have_joints_stay_as_they_are() -> None:
+def test_those_who_are_whole_or_small_or_have_joints_need_no_second_look() -> None:
     large = close_up(TORSO)
+    assert has_close_ups([large], opinion_of(LEG))
     for each in (replace(large, left=9, top=9), replace(large, cells=large.cells[:30, :30]), standing(top=60)):
-        assert corrected(opinion_of(LEG), each) is each
+        assert not has_close_ups([each], opinion_of(LEG))
 
 
 def test_a_stale_opinion_is_renewed_but_its_heads_count() -> None:
     stale = opinion_of(TORSO, head=40)._replace(is_stale=np.ones((200, 200), np.uint8))
-    (person,) = with_close_ups([close_up(HAIR)], stale, lambda: opinion_of(LEG))
+    person = corrected(stale.refreshed(opinion_of(LEG)), close_up(HAIR))
     assert person.cells[[20, 120], 50].tolist() == [HAIR, LEG]
 
 
@@ -76,4 +78,4 @@ def test_joints_that_are_made_up_for_a_pair_of_legs_do_not_count() -> None:
 def test_a_stale_opinion_does_not_rename_the_head_of_a_neighbour() -> None:
     stale, neighbour = opinion_of(TORSO), Detection(155, 50, np.full((60, 40), HAIR, np.uint8), 0.8)
     stale.is_stale[:, 155:] = 1
-    assert (with_close_ups([close_up(TORSO), neighbour], stale, lambda: opinion_of(HAIR))[1].cells == HAIR).all()
+    assert (corrected(stale.refreshed(opinion_of(HAIR)), neighbour, close_up(TORSO)).cells == HAIR).all()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cache, partial
+from functools import cache
 from typing import Any
 
 import numpy as np
@@ -18,7 +18,7 @@ from ..scene.motion import displacements, shift_of, simplified
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
-from .close_ups import with_close_ups
+from .close_ups import has_close_ups, with_close_ups
 from .keyframes import (
     Change,
     Frame,
@@ -33,6 +33,7 @@ from .keyframes import (
 from .landmarks import Finder, with_colours, with_landmarks
 from .merging import separated
 from .opinion import Opinion
+from .ownership import reassigned
 from .people import PeopleFinder, joined_at_seam
 from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
 from .smoothing import smoothed
@@ -203,12 +204,22 @@ class Analyser:
         people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:
-            people = with_limbs(with_landmarks(people, Finder.of(image, self.landmarks)), grid)
+            people = self._described(people, image, opinion)
         picture = imaging.resize_image(image, grid)
         people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
-        if self.landmarks is not None:
-            people = with_close_ups(people, opinion, partial(self.people.quick_opinion, image))
         return people, opinion
+
+    def _described(self, found: Sequence[Detection], image: UInt8Array, opinion: Opinion) -> list[Detection]:
+        """Add landmarks. If that fails for somebody in close-up, DINOv2 says who is who, and it is tried again."""
+        assert self.people is not None and self.landmarks is not None  # noqa: PT018
+        finder = Finder.of(image, self.landmarks)
+        people = with_limbs(with_landmarks(found, finder), opinion.grid)
+        if not has_close_ups(people, opinion):
+            return people
+        quick, owners = self.people.owners(image)
+        if (corrected := reassigned(found, owners, opinion.grid)) != found:
+            people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
+        return with_close_ups(people, opinion.refreshed(quick), owners)
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:
@@ -218,7 +229,8 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
-    forwards = carried(separated(keyed(scene.keyframes(), summaries), tuning), summaries, tuning)
+    fragments = {key for key, each in summaries.items() if not each.number}
+    forwards = carried(separated(keyed(scene.keyframes(), summaries), tuning, fragments), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {
         "tracks": [*tracks_of(summaries, tuning).values()],

@@ -32,6 +32,7 @@ from ..scene.keypoints import (
     reach_of,
 )
 from ..scene.scene import FRINGE, Detection, cropped, slices, united, whole
+from .close_ups import is_close_up
 from .landmarks import (
     Finder,
     angle_of,
@@ -126,6 +127,8 @@ def _with_body(people: list[Detection], joints: Float32Array, mask: Mask) -> lis
         mask[slices(each.box)] &= ~each.silhouette
     head = faces[0] if faces else np.array(head_of_pose(joints[:, :3], reach_of(keypoints), size // 12), np.float32)
     body = cropped(mask * _parts(keypoints, head, grid), whole(grid), _SCORE)
+    if any(is_close_up(each, grid) for each in pieces):  # DINOv2 has outlined these, and does it better
+        return people
     if body is None or len(faces) > 1 or mask.sum() < 0.7 * size:  # where people touch, the pose network outlines both
         return people
     keypoints[BODY] = with_true_legs(keypoints[BODY], body, grid)

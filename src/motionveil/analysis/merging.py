@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
 
 import numpy as np
@@ -15,19 +15,24 @@ from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, shared_c
 from .tuning import Tuning
 
 
-def separated(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
-    """Yield tracked keyframes in which those who touch have a silhouette each. No cell loses its cover or an owner."""
+def separated(keyframes: Iterable[Keyframe], tuning: Tuning, fragments: Container[int] = ()) -> Iterator[Keyframe]:
+    """Yield tracked keyframes in which those who touch have a silhouette each. No cell loses its cover or an owner.
+
+    fragments: tracks that get no figure, so that their hosts are still drawn whole.
+    """
     before: dict[int, Detection] = {}
     for keyframe in keyframes:
         found = {each.track: each for each in keyframe.detections}
+        whole: dict[int, Detection] = {}
         lost = [key for key, each in before.items() if key not in found and each.score >= tuning.convincing]
         if lost and found and keyframe.flows is not None:
             flow = displacements(keyframe.flows)[1][0]
             expected = {key: each.shifted(*shift_of(each, flow, keyframe.grid)) for key, each in before.items()}
-            for key in lost:
+            for key in sorted(lost, key=lambda key: key in fragments):
+                whole = found | whole if key in fragments else whole
                 found |= _divided(expected[key], found, expected, tuning)
         before = {key: each for key, each in found.items() if each.label == PERSON}
-        yield replace(keyframe, detections=tuple(found.values()))
+        yield replace(keyframe, detections=tuple((found | whole).values()))
 
 
 def _divided(

@@ -95,6 +95,10 @@ class Opinion(NamedTuple):
             getattr(opinion, name)[slices(window)] = getattr(new, name)
         return opinion
 
+    def refreshed(self, new: Opinion) -> Opinion:
+        """A new, coarser opinion with the heads of both, if any of this one is stale."""
+        return new._replace(head=np.maximum(new.head, self.head)) if self.is_stale.any() else self
+
     def with_close_look(self, close: Opinion, window: Box, box: Box) -> Opinion:
         """A copy with the opinion on a window, in a box inside it. Whom the first look saw clearly, it keeps."""
         fields: Any = (each.copy() for each in self)

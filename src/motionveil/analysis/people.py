@@ -13,7 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
-from ..networks.dinov2 import PATCH, PersonClassifier
+from ..networks.dinov2 import PATCH, OwnerMaps, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
 from ..scene.scene import (
@@ -49,6 +49,7 @@ _OWNED = 0.03  # least share of a cell for its owner
 _SPAN = (2.5, 5.0)  # their lengths in patches from which that weight rises, and at which it is reached
 _TURNED = 0.25  # share of the people in a frame that must be turned, for the segmenter to look at all of it turned
 _CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segmenter misses
+_MISSED = 4  # patches of such a person in the frames before and after, from which DINOv2 looks again
 _FAINT = 0.3  # bound from which a cell beside somebody uncertain is covered
 _APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
@@ -102,7 +103,7 @@ class PeopleFinder:
         side = min(self.side, round(_MAX_ZOOM * min(frame.shape[:2])))
         segment = cache(lambda turn: self._segment(frame, whole(grid), turn, side))
         found, seen = self._everybody(segment, opinion, patches) if opinion else ([], np.zeros(grid, bool))
-        window = whole(grid) if opinion is None else _in_doubt(found, seen, places, opinion.is_stale)
+        window = whole(grid) if opinion is None else _in_doubt(found, seen, places, opinion)
         if window is not None:
             if opinion is None:
                 opinion = self._opinion(frame, window, patches)
@@ -126,9 +127,10 @@ class PeopleFinder:
         certain = union((each for each in found if each.score >= _CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
 
-    def quick_opinion(self, frame: UInt8Array) -> Opinion:
-        """What DINOv2 sees in a frame at a resolution that is enough for large people."""
-        return self._opinion(frame, whole(grid_of(*frame.shape[:2])), _QUICK_PATCHES)
+    def owners(self, frame: UInt8Array) -> tuple[Opinion, OwnerMaps]:
+        """What DINOv2 sees in a frame at a resolution that is enough for large people, and who of them is who."""
+        maps, owners = self.classifier.with_owners(frame, _QUICK_PATCHES)
+        return Opinion.of(maps, grid_of(*frame.shape[:2])), owners
 
     def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:
         """Whether the segmenter, looking at these boxes of a frame, takes any of the cells of a mask for a person."""
@@ -249,18 +251,19 @@ def _is_small(box: Box, grid: tuple[int, ...]) -> bool:
     return max(box[2] - box[0], box[3] - box[1]) < _SMALL * min(grid)
 
 
-def _in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], is_stale: UInt8Array) -> Box | None:
+def _in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], opinion: Opinion) -> Box | None:
     """The window in which an opinion from other frames is not enough; None if there is none.
 
     Where the picture has changed, flow can misplace it. There it may neither overrule the segmenter, nor vouch for
-    anybody large of whom the segmenter is unsure.
+    anybody large of whom the segmenter is unsure. And whom it saw before and after is not just gone.
     """
-    grid = seen.shape[0], seen.shape[1]
+    grid, is_stale, free = opinion.grid, opinion.is_stale, ~union(found, opinion.grid)
     certain = np.array([each.box for each in found if each.score >= _CERTAIN], np.float32).reshape(-1, 4)
     large = (box for box in (*places, *(each.box for each in found)) if not _is_small(box, grid))
     unsure = (box for box in large if box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1)
-    doubtful = seen & ~union(found, grid)
+    doubtful = seen & free
     doubtful &= doubtful.mean() > 1 / PATCHES and is_stale[doubtful].mean() > STALE
+    doubtful |= (missed := free & (opinion.person >= _CLEAR)) & (missed.mean() > _MISSED / PATCHES)
     for box in filter(None, (grown(each, 0, grid) for each in unsure)):
         doubtful[slices(box)] |= is_stale[slices(box)].mean() > STALE
     rows, columns = imaging.box_of(doubtful, min(grid) // 6)

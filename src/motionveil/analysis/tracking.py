@@ -99,6 +99,10 @@ class Tracker:
         """The mean of the IoU of masks and that of buffered boxes, lowered where colours differ."""
         if detection.label != expected.label:
             return 0.0
+        if detection.silhouette.any() and expected.silhouette.any():  # a fringe may be a neighbour
+            detection, expected = (
+                replace(each, cells=each.silhouette.view(np.uint8)) for each in (detection, expected)
+            )
         shared = shared_cells(detection, expected)
         mask_iou = shared / (np.count_nonzero(detection.cells) + np.count_nonzero(expected.cells) - shared)
         likeness = similarity(detection.colours, expected.colours)

@@ -1,0 +1,50 @@
+"""Decides who owns what among large people who touch. The segmenter gives a sleeve now to one, and now to the other."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import reduce
+
+import numpy as np
+
+from .. import imaging
+from .._core.types import Float32Array, Mask
+from ..networks.dinov2 import OwnerMaps
+from ..scene.scene import FRINGE, Detection, cropped, has_values, united, whole
+
+_MODE, _PRIOR = 0.4, 0.3  # squared distances of embeddings: the width of a mode, and the weight of the segmenter
+_LEAST = 0.009  # share of the frame from which DINOv2 can judge somebody
+
+
+def reassigned(people: Sequence[Detection], maps: OwnerMaps, grid: tuple[int, int]) -> list[Detection]:
+    """Give each cell of the large people in a frame to the one whose embedding is nearest.
+
+    What somebody loses stays in their fringe, so that doubt about its owner means covered.
+    """
+    masks = {each: has_values(each.within(whole(grid)), range(1, FRINGE)) for each in people}
+    costs = {each: cost for each, mask in masks.items() if (cost := _cost(mask, maps)) is not None}
+    if len(costs) < 2:
+        return [*people]
+    parts, best = reduce(united, costs).within(whole(grid)), np.argmin([*costs.values()], 0)
+    is_known, changed = (imaging.resize_map(maps.logits, grid) > 0) & (parts > 0), {}
+    for index, person in enumerate(costs):
+        old, mask = person.within(whole(grid)), masks[person]
+        cells = np.where(is_known & (best == index) & ~mask, parts, old)
+        cells[is_known & (best != index) & mask] = FRINGE
+        if (cells != old).any() and (new := cropped(cells, whole(grid), 0)):
+            changed[person] = replace(person, left=new.left, top=new.top, cells=new.cells)
+    return [changed.get(each, each) for each in people]
+
+
+def _cost(mask: Mask, maps: OwnerMaps) -> Float32Array | None:
+    """How badly each cell fits the owner of a mask (rows, columns); None if they are too small."""
+    is_own, is_person = (imaging.resize_map(each, maps.embeddings.shape) > 0 for each in (mask.view("u1"), maps.logits))
+    if len(points := maps.embeddings[is_own & is_person]) < _LEAST * is_own.size:
+        return None
+    # The mean of all may lie between two people.
+    is_near = ((points[:: 1 + len(points) // 64, None] - points) ** 2).sum(2) < _MODE
+    mode = points[is_near[is_near.sum(1).argmax()]].mean(0)
+    return np.asarray(
+        imaging.resize_map(((maps.embeddings - mode) ** 2).sum(2), mask.shape) - _PRIOR * mask, np.float32
+    )
