@@ -79,3 +79,8 @@ def test_a_stale_opinion_does_not_rename_the_head_of_a_neighbour() -> None:
     stale, neighbour = opinion_of(TORSO), Detection(155, 50, np.full((60, 40), HAIR, np.uint8), 0.8)
     stale.is_stale[:, 155:] = 1
     assert (corrected(stale.refreshed(opinion_of(HAIR)), neighbour, close_up(TORSO)).cells == HAIR).all()
+
+
+def test_somebody_whom_the_second_head_misses_keeps_their_silhouette() -> None:
+    nobody = OwnerMaps(np.full((50, 50), -2, np.float32), np.zeros((25, 25, 16), np.float32))
+    assert with_close_ups([close_up(TORSO)], opinion_of(TORSO), nobody)[0].silhouette.all()

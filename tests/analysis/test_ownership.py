@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import replace
+from fractions import Fraction
+
 import numpy as np
 import pytest
 
+from motionveil import Clip
 from motionveil.analysis.ownership import reassigned
 from motionveil.networks.dinov2 import OwnerMaps
-from motionveil.scene.scene import FRINGE, Detection, union, whole
+from motionveil.rendering.selection import Selection, Where
+from motionveil.scene.scene import FRINGE, Detection, Keyframe, Sighting, Track, union, whole
 
-from .test_close_ups import HAND, TORSO
+from .test_close_ups import CHEEK, HAIR, LEG, TORSO
 
 GRID = 100, 200
 
@@ -21,16 +27,16 @@ def maps_of(distance: float, logit: float = 5.0) -> OwnerMaps:
     return OwnerMaps(np.full((40, 80), logit, np.float32), embeddings)
 
 
-def pair() -> list[Detection]:
-    """The one on the left has a hand of the one on the right."""
+def pair(part: int = LEG) -> list[Detection]:
+    """The one on the left has a part of the one on the right."""
     left, right = (Detection(x, 9, np.full((90, width), TORSO, np.uint8), 0.8) for x, width in ((9, 131), (140, 50)))
-    left.cells[:, 91:] = HAND
+    left.cells[:, 91:] = part
     return [left, right]
 
 
-def test_a_hand_goes_to_its_owner_and_stays_in_the_cover_of_both() -> None:
+def test_a_leg_goes_to_its_owner_and_stays_in_the_cover_of_both() -> None:
     people = reassigned(pair(), maps_of(2), GRID)
-    assert [each.within(whole(GRID))[50, [50, 120]].tolist() for each in people] == [[TORSO, FRINGE], [0, HAND]]
+    assert [each.within(whole(GRID))[50, [50, 120]].tolist() for each in people] == [[TORSO, FRINGE], [0, LEG]]
     assert np.array_equal(union(people, GRID), union(pair(), GRID))
 
 
@@ -42,3 +48,25 @@ def test_the_segmenter_prevails_if_dinov2_sees_one_person_or_none(distance: floa
 def test_small_people_neither_gain_nor_lose() -> None:
     small = Detection(0, 0, np.full((8, 8), TORSO, np.uint8), 0.8)
     assert reassigned([small, *pair()], maps_of(2), GRID)[0] is small
+
+
+def test_a_face_keeps_its_owner() -> None:
+    left, _ = reassigned(pair(CHEEK), maps_of(2), GRID, [np.array([120, 30, 12], np.float32)])
+    assert left.within(whole(GRID))[[30, 80], 120].tolist() == [CHEEK, FRINGE]
+
+
+def test_a_part_that_both_have_keeps_both_names() -> None:
+    people = [pair(HAIR)[0], Detection(100, 9, np.full((90, 90), TORSO, np.uint8), 0.8)]
+    assert reassigned(people, maps_of(2), GRID) == people
+
+
+def test_hair_that_passes_to_somebody_who_is_kept_stays_hidden() -> None:
+    people = (replace(each, number=n, track=n) for n, each in enumerate(reassigned(pair(HAIR), maps_of(2), GRID), 1))
+
+    def live(clips: object, tracks: dict[int, Track]) -> Iterator[Keyframe]:
+        tracks[2] = Track(2, 2, ((0, 1),), Sighting(0, whole(GRID)))
+        yield Keyframe(0, (0,), None, np.zeros(GRID, bool), tuple(people))
+
+    selection = Selection(Where("hair", keep_people=(2,)), live=live, labels=["hair"])
+    (opacity,) = selection.stream([Clip(np.zeros((1, *GRID, 3), np.uint8), 0, (Fraction(0),))])
+    assert opacity[0, 50, [120, 170]].tolist() == [1, 0]

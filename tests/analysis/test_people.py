@@ -53,6 +53,25 @@ def test_hands_are_found_and_the_table_stays(finder: PeopleFinder, data_dir: Pat
     assert found[~hands].mean() < 0.15
 
 
+def test_a_hand_that_the_segmenter_loses_gets_a_second_look(finder: PeopleFinder, data_dir: Path) -> None:
+    frame = frames_at(data_dir / "judge/clips/hands_closeup.mp4", [132])[132]
+    opinion = finder.find(frame)[1]
+    people, _ = finder.find(frame, opinion=opinion._replace(alone=0 * opinion.alone))
+    assert union(people, opinion.grid)[opinion.person > 0.9].mean() > 0.95
+
+
+def test_a_father_is_told_from_the_child_in_his_arms(finder: PeopleFinder, data_dir: Path) -> None:
+    maps = finder.owners(frames_at(data_dir / "judge/clips/pexels_family.mp4", [104])[104])[1]
+    face, chest, child = cv2.resize(maps.embeddings, (10, 10))[[3, 7, 7], [6, 8, 2]]
+    assert np.linalg.norm(face - chest) < 1 < np.linalg.norm(chest - child)
+    assert maps.logits[0, 0] < 0 < maps.logits[-8, -8]
+
+
+@pytest.mark.parametrize("size", [(1, 1), (3, 900), (900, 3)])
+def test_owners_of_odd_frames(finder: PeopleFinder, size: tuple[int, int]) -> None:
+    assert all(np.isfinite(each).all() for each in finder.owners(np.zeros((*size, 3), np.uint8))[1])
+
+
 def test_small_players_are_found_one_by_one(finder: PeopleFinder, data_dir: Path) -> None:
     frame, players = labelled(data_dir, "clips/team_sport.mp4", 62)
     assert 13 <= len(finder(frame)) <= 30

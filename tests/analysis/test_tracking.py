@@ -8,9 +8,10 @@ from itertools import permutations
 import numpy as np
 import pytest
 
+from motionveil.analysis.merging import separated
 from motionveil.analysis.tracking import Tracker, best_pairs
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.scene import Detection, Keyframe
+from motionveil.scene.scene import FRINGE, Detection, Keyframe
 
 
 def person(left: int, hue: float) -> Detection:
@@ -46,3 +47,24 @@ def test_pairs_have_the_highest_sum_of_scores(shape: tuple[int, int]) -> None:
         wide = scores if shape[0] <= shape[1] else scores.T
         sums = (sum(wide[pair] for pair in enumerate(each)) for each in permutations(range(max(shape)), min(shape)))
         assert sum(scores[pair] for pair in best_pairs(scores)) == pytest.approx(max(sums))
+
+
+def two_keyframes(*frames: tuple[Detection, ...]) -> list[Keyframe]:
+    flows = None, np.zeros((1, 24, 24, 2), np.float32)
+    return [Keyframe(n, (n / 5,), flows[n], np.zeros((120, 120), bool), people) for n, people in enumerate(frames)]
+
+
+def test_neighbours_who_are_in_each_others_fringe_keep_their_tracks() -> None:
+    left, right = person(40, 0), person(40, 0)
+    left.cells[:, 15:], right.cells[:, :15] = FRINGE, FRINGE
+    for order, tracks in (((left, right), [1, 2]), ((right, left), [2, 1])):
+        _, last = map(Tracker(Tuning()), two_keyframes((left, right), order))
+        assert [each.track for each in last.detections] == tracks
+
+
+@pytest.mark.parametrize(("fragments", "width"), [((), 30), ((2,), 60)])
+def test_a_fragment_stays_hidden_but_takes_nothing_from_a_figure(fragments: tuple[int, ...], width: int) -> None:
+    host, piece = replace(person(10, 0), track=1), replace(person(40, 0), track=2)
+    both = replace(host, cells=np.ones((80, 60), np.uint8))
+    _, last = separated(two_keyframes((host, piece), (both,)), Tuning(), fragments)
+    assert [each.silhouette[0].sum() for each in last.detections] == [width, 30]

@@ -35,6 +35,7 @@ from .merging import separated
 from .opinion import Opinion
 from .ownership import reassigned
 from .people import PeopleFinder, joined_at_seam
+from .plausibility import has_face
 from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
 from .smoothing import smoothed
 from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
@@ -217,7 +218,8 @@ class Analyser:
         if not has_close_ups(people, opinion):
             return people
         quick, owners = self.people.owners(image)
-        if (corrected := reassigned(found, owners, opinion.grid)) != found:
+        faces = (each.head for each in people if each.head is not None and has_face(each))
+        if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
             people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
         return with_close_ups(people, opinion.refreshed(quick), owners)
 

@@ -76,12 +76,12 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     level = min(float(np.median(logits[person.silhouette])) / 4, _LEVEL)
     inside = imaging.smooth(logits + np.where(person.silhouette, _PRIOR, -_PRIOR), opinion.patch / 10) > level
     inside &= person.silhouette | ~is_taken
-    inside |= person.silhouette & (local.parts == _HAND)
+    inside |= person.silhouette & ((local.parts == _HAND) | (level <= 0))
     # DINOv2 can miss fingers, and most of a blurred face. They must stay covered if only those parts are hidden.
     no_head = imaging.distance_transform(opinion.head >= _HEAD) < opinion.patch
     no_head[slices(person.box)] &= ~has_values(cells, _FACE)
     is_near = imaging.distance_transform(no_head)[slices(person.box)] <= _AROUND * opinion.patch
-    is_head = has_values(cells, HEAD) & (is_near | (local.head >= _MAYBE))
+    is_head = has_values(cells, HEAD) & (is_near | (local.head >= _MAYBE) | _has_sure_joints(person))
     stays = has_values(cells, [0, *_FACE, _HAND]) | is_head | (inside & (local.bound < 0.5))
     return replace(person, cells=np.where(stays, cells, np.where(inside, local.parts, np.uint8(FRINGE))))
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import reduce
 
+import cv2
 import numpy as np
 
 from .. import imaging
@@ -15,12 +16,16 @@ from ..scene.scene import FRINGE, Detection, cropped, has_values, united, whole
 
 _MODE, _PRIOR = 0.4, 0.3  # squared distances of embeddings: the width of a mode, and the weight of the segmenter
 _LEAST = 0.009  # share of the frame from which DINOv2 can judge somebody
+_FACE = 1.4  # radii of a head within which its face lies
 
 
-def reassigned(people: Sequence[Detection], maps: OwnerMaps, grid: tuple[int, int]) -> list[Detection]:
+def reassigned(
+    people: Sequence[Detection], maps: OwnerMaps, grid: tuple[int, int], faces: Iterable[Float32Array] = ()
+) -> list[Detection]:
     """Give each cell of the large people in a frame to the one whose embedding is nearest.
 
-    What somebody loses stays in their fringe, so that doubt about its owner means covered.
+    What somebody loses stays in their fringe, so that doubt about its owner means covered. faces: heads, see
+    `Head`, that keep their owners. A face goes wholly to one person later, so that an error could show it.
     """
     masks = {each: has_values(each.within(whole(grid)), range(1, FRINGE)) for each in people}
     costs = {each: cost for each, mask in masks.items() if (cost := _cost(mask, maps)) is not None}
@@ -28,6 +33,9 @@ def reassigned(people: Sequence[Detection], maps: OwnerMaps, grid: tuple[int, in
         return [*people]
     parts, best = reduce(united, costs).within(whole(grid)), np.argmin([*costs.values()], 0)
     is_known, changed = (imaging.resize_map(maps.logits, grid) > 0) & (parts > 0), {}
+    is_known &= np.sum([masks[each] for each in costs], 0) < 2  # or the loser's name for the part would be lost
+    for x, y, radius in (each[:3].tolist() for each in faces):
+        cv2.circle(is_known.view(np.uint8), (round(x), round(y)), round(_FACE * radius), 0, cv2.FILLED)
     for index, person in enumerate(costs):
         old, mask = person.within(whole(grid)), masks[person]
         cells = np.where(is_known & (best == index) & ~mask, parts, old)

@@ -345,5 +345,6 @@ def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
     if guess and _are_alike(guess, head) and np.hypot(guess.x - head.x, guess.y - head.y) < reach:
         return head._replace(x=guess.x, y=guess.y)
     x, y = head[:2] + (now.centre - then.centre) * (np.linalg.norm(now.centre - then.centre) < reach)
-    head = max(head, head._replace(x=x, y=y), key=lambda each: share_under(each, now.person, HEAD))
-    return head if share_under(head, now.person, HEAD) > 0.25 and share_under(head, now.person) > 0.6 else None
+    person = now.person.as_drawn()
+    head = max(head, head._replace(x=x, y=y), key=lambda each: share_under(each, person, HEAD))
+    return head if share_under(head, person, HEAD) > 0.25 and share_under(head, person) > 0.6 else None

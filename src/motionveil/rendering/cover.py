@@ -44,7 +44,7 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
             continue
         covered[slices(box)] |= has_values(view.within(box), parts)
         if view.is_hand:
-            covered[slices(box)] |= has_values(view.as_drawn().within(box), parts)
+            covered[slices(box)] |= has_values(replace(view, head=None).as_drawn().within(box), parts)
         if margin and view.label == PERSON and view.cells.size > (margin / _HEAD_MARGIN) ** 2:
             head = replace(view, cells=has_values(view.cells, {*parts} & {*HEAD}).view(np.uint8))
             if (head_margin := _HEAD_MARGIN * cv2.countNonZero(head.cells) ** 0.5) > margin:
