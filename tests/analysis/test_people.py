@@ -15,7 +15,7 @@ from motionveil._core.types import UInt8Array
 from motionveil.analysis.landmarks import Finder, with_landmarks
 from motionveil.analysis.people import PeopleFinder
 from motionveil.networks.landmarks import LandmarkEstimator
-from motionveil.scene.keypoints import VISIBLE, WRIST
+from motionveil.scene.keypoints import VISIBLE, WRIST, Head
 from motionveil.scene.scene import grid_of, union
 
 pytestmark = pytest.mark.data
@@ -70,6 +70,15 @@ def test_a_father_is_told_from_the_child_in_his_arms(finder: PeopleFinder, data_
 @pytest.mark.parametrize("size", [(1, 1), (3, 900), (900, 3)])
 def test_owners_of_odd_frames(finder: PeopleFinder, size: tuple[int, int]) -> None:
     assert all(np.isfinite(each).all() for each in finder.owners(np.zeros((*size, 3), np.uint8))[1])
+
+
+@pytest.mark.parametrize("side", [-1, 1])
+def test_a_large_profile_looks_the_right_way(finder: PeopleFinder, data_dir: Path, side: int) -> None:
+    frame = frames_at(data_dir / "judge/clips/short_hamilton_clip.mp4", [32])[32][:, ::-side].copy()
+    singer = max(finder(frame), key=lambda each: each.score)
+    head = Finder.of(frame, LandmarkEstimator()).with_profile(singer).head
+    assert head is not None
+    assert side * Head(*head).ahead_x > 0.7
 
 
 def test_small_players_are_found_one_by_one(finder: PeopleFinder, data_dir: Path) -> None:

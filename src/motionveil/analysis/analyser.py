@@ -221,7 +221,8 @@ class Analyser:
         faces = (each.head for each in people if each.head is not None and has_face(each))
         if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
             people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
-        return with_close_ups(people, opinion.refreshed(quick), owners)
+        people = with_close_ups(people, opinion.refreshed(quick), owners)
+        return [each if has_face(each) else finder.with_profile(each) for each in people]
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:

@@ -41,6 +41,7 @@ from .tracking import best_pairs
 
 _BODY_SIZE = 24  # in pixels, from which people get joints
 _FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get landmarks
+_LARGE_HEAD = 0.03  # share of the frame from which a head gets a close look
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
 _FADED = 0.7  # contrast that neighbours lose; the rest shows an arm that was wrongly given to them
@@ -149,8 +150,21 @@ class Finder:
         squares = self.estimator.faces(
             self.image, Square((size - 1) * np.float32(0.5), float(size.max()) * (1 + 2 * is_filled))
         )
-        found = (self._face(square) for square in squares if square.side >= 1.5 * _FACE_SIZE)
+        found = (self._face(square) for square, _ in squares if square.side >= 1.5 * _FACE_SIZE)
         return [face for face in found if face is not None]
+
+    def with_profile(self, person: Detection) -> Detection:
+        """Look closely at a large head for its face. The detector knows profiles; the landmark network does not."""
+        if len(cells := next(_pieces(person, HEAD), np.zeros((0, 2), np.float32))) < _LARGE_HEAD * np.prod(self.grid):
+            return person
+        centre, size = cells.mean(0), float(np.sqrt(len(cells)))
+        for square, points in self.estimator.faces(self.image, self._enlarged(Square(centre, 5 * size))):
+            head = _head_of_profile(self._reduced(points), 0.37 * square.side / self.scale)
+            fits = np.linalg.norm(head[:2] - centre) < 0.45 * size and 0.2 < head.radius / size < 0.8
+            if fits and np.linalg.norm(cells - self._reduced(square.centre), axis=1).min() < 1:  # not a neighbour's
+                head = head if (face := self._face(square)) is None else _head_of_face(face)
+                return replace(person, head=np.array(head, np.float32))
+        return person
 
     def with_hands(self, people: Sequence[Detection]) -> tuple[list[Detection], list[list[Float32Array]]]:
         """Give each large hand (21, 4) to the person on whom it lies. Returns the people, and up to two hands of each.
@@ -463,6 +477,16 @@ def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     right = (joints[7] - joints[8])[:2]
     depth = -np.sign(right[0] * down[1] - right[1] * down[0]) * np.sqrt(max(0.0, 1 - sideways @ sideways))
     return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, sideways, depth].tolist())
+
+
+def _head_of_profile(points: Float32Array, radius: float) -> Head:
+    """A head without an expression, from the points (6, 2) of `LandmarkEstimator.faces`."""
+    eyes, nose, mouth, ears = points[:2].mean(0), points[2], points[3], points[4:].mean(0)
+    down = unit(unit(mouth - eyes) + np.array([0, 1]))  # these points are rough
+    right = np.array([down[1], -down[0]])
+    turn = np.arctan2(1.5 * (nose - ears) @ right, np.linalg.norm(points[5] - points[4]))
+    centre = eyes - 0.75 * radius * np.sin(turn) * right
+    return Head(*np.r_[centre, radius, down, np.sin(turn) * right, -np.cos(turn)].tolist())
 
 
 def _head_of_face(face: Float32Array) -> Head:

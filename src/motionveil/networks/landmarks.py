@@ -72,16 +72,19 @@ class LandmarkEstimator:
                 found.append(Square(centre, side, square.angle + float(np.arctan2(x, -y))))
         return found
 
-    def faces(self, image: UInt8Array, square: Square) -> list[Square]:
-        """The squares for `face` of the faces that are at least a twentieth as large as a square."""
+    def faces(self, image: UInt8Array, square: Square) -> list[tuple[Square, Float32Array]]:
+        """The faces that are at least a twentieth as large as a square, the likeliest first.
+
+        Returns for each its square for `face`, and (6, 2) pixels: both eyes, nose, mouth, and both ears.
+        """
         logits, boxes = sorted(self._faces(2 * _crop(image, square, 192) - 1), key=np.size)
-        logits, found = logits.ravel(), list[Square]()
+        logits, found = logits.ravel(), list[tuple[Square, Float32Array]]()
         for index in sorted(np.flatnonzero(logits > 0), key=lambda index: -logits[index]):
-            centre, size, right_eye, left_eye = boxes[0, index, :8].reshape(4, 2)
-            centre = square.matrix(192) @ [*(centre + 4 * np.array(divmod(index, 48))[::-1] + 1.5), 1]
-            side, (x, y) = 1.5 * float(size.max()) * square.side / 192, left_eye - right_eye
-            if all(np.linalg.norm(centre - other.centre) > other.side / 3 for other in found):
-                found.append(Square(centre, side, square.angle + float(np.arctan2(y, x))))
+            raw, matrix = boxes[0, index].reshape(8, 2), square.matrix(192)
+            points = (raw + 4 * np.array(divmod(index, 48))[::-1] + 1.5) @ matrix[:, :2].T + matrix[:, 2]
+            side, (x, y) = 1.5 * float(raw[1].max()) * square.side / 192, raw[3] - raw[2]
+            if all(np.linalg.norm(points[0] - other.centre) > other.side / 3 for other, _ in found):
+                found.append((Square(points[0], side, square.angle + float(np.arctan2(y, x))), points[2:]))
         return found
 
     def face(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
