@@ -1,0 +1,31 @@
+"""The heads on DINOv2 learn, and are written as they were trained."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from motionveil.networks.engine import FileSource, load_network
+
+torch = pytest.importorskip("torch")
+pytest.importorskip("onnx")
+
+from recipes.dinov2.head import Head  # noqa: E402
+from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
+from recipes.dinov2.train import train  # noqa: E402
+
+
+@pytest.mark.parametrize("kind", [Head, OwnersHead])
+def test_a_head_learns_and_its_graph_agrees_with_it(kind: type[Head | OwnersHead], tmp_path: Path) -> None:
+    torch.manual_seed(0)
+    tokens = torch.nn.functional.layer_norm(torch.randn(2, 3, 384), (384,))
+    labels = (torch.arange(12) // 4).repeat(8, 1).byte()
+    torch.save((tokens, labels, torch.tensor(0.0)), tmp_path / "view.pt")
+    train(head := kind(1), [tmp_path / "view.pt"], 40)
+    source = FileSource(tmp_path / "head.onnx", dynamic=True, data=head.graph(["tokens"]).SerializeToString())
+    found = load_network(source)(tokens[None].numpy())
+    assert np.array_equal(found[0][0, ..., 0] > 0, labels > 0)
+    for one, two in zip(found, head.eval()(tokens.permute(2, 0, 1)[None]), strict=True):
+        assert np.abs(one - two.detach().permute(0, 2, 3, 1).numpy()).max() < 0.05 * np.abs(one).max()
