@@ -42,8 +42,8 @@ def test_parts_are_renamed_except_faces_and_hands(found: int, part: int) -> None
     assert (corrected(opinion_of(LEG), close_up(found)).cells == part).all()
 
 
-@pytest.mark.parametrize(("seen", "cell"), [(TORSO, FRINGE), (HAND, HAND)])
-def test_a_table_is_covered_but_not_drawn_and_hands_stay(seen: int, cell: int) -> None:
+@pytest.mark.parametrize(("seen", "cell"), [(TORSO, FRINGE), (LEG, LEG), (HAND, HAND)])
+def test_a_table_is_covered_but_not_drawn_and_thin_limbs_stay(seen: int, cell: int) -> None:
     assert corrected(opinion_of(seen, beside=0.6), close_up(TORSO)).cells[90, [50, 130]].tolist() == [seen, cell]
 
 

@@ -74,9 +74,9 @@ def test_owners_of_odd_frames(finder: PeopleFinder, size: tuple[int, int]) -> No
 
 @pytest.mark.parametrize("side", [-1, 1])
 def test_a_large_profile_looks_the_right_way(finder: PeopleFinder, data_dir: Path, side: int) -> None:
-    frame = frames_at(data_dir / "judge/clips/short_hamilton_clip.mp4", [32])[32][:, ::-side].copy()
-    singer = max(finder(frame), key=lambda each: -side * (each.box[0] + each.box[2]))
-    head = Finder.of(frame, LandmarkEstimator()).with_profile(singer).head
+    frame = frames_at(data_dir / "clips/arm_wrestling.mp4", [104])[104][:, ::side].copy()
+    wrestler = min(finder(frame), key=lambda each: side * (each.box[0] + each.box[2]))
+    head = Finder.of(frame, LandmarkEstimator()).with_profile(wrestler).head
     assert head is not None
     assert side * Head(*head).ahead_x > 0.7
 

@@ -76,7 +76,8 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     level = min(float(np.median(logits[person.silhouette])) / 4, _LEVEL)
     inside = imaging.smooth(logits + np.where(person.silhouette, _PRIOR, -_PRIOR), opinion.patch / 10) > level
     inside &= person.silhouette | ~is_taken
-    inside |= person.silhouette & ((local.parts == _HAND) | (level <= 0))
+    are_legs = (local.parts == _LEG)[person.silhouette].mean() > 2 * _OF_LEGS  # ankles are thinner than a patch
+    inside |= person.silhouette & ((local.parts == _HAND) | are_legs | (level <= 0))
     # DINOv2 can miss fingers, and most of a blurred face. They must stay covered if only those parts are hidden.
     no_head = imaging.distance_transform(opinion.head >= _HEAD) < opinion.patch
     no_head[slices(person.box)] &= ~has_values(cells, _FACE)
