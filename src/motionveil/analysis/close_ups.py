@@ -51,7 +51,7 @@ def is_close_up(person: Detection, grid: tuple[int, int]) -> bool:
 
 
 def _is_unclear(person: Detection, opinion: Opinion) -> bool:
-    return _size(person, opinion) >= _LARGE and not _has_sure_joints(person)
+    return _size(person, opinion) >= _LARGE and not has_sure_joints(person)
 
 
 def _size(person: Detection, opinion: Opinion) -> float:
@@ -62,7 +62,7 @@ def _is_cut_off(person: Detection, grid: tuple[int, int]) -> bool:
     return bool(abs(np.subtract(person.box, whole(grid))).min() <= 1)
 
 
-def _has_sure_joints(person: Detection) -> bool:
+def has_sure_joints(person: Detection) -> bool:
     """Whether a high score, a face or legs bear out the pose network, whose outlines are finer."""
     has_legs = (person.cells == _LEG).sum() > _OF_LEGS * person.silhouette.sum()
     return within_frame(person).has_joints and bool(person.score >= _SURE or has_face(person) or has_legs)
@@ -82,7 +82,7 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     no_head = imaging.distance_transform(opinion.head >= _HEAD) < opinion.patch
     no_head[slices(person.box)] &= ~has_values(cells, _FACE)
     is_near = imaging.distance_transform(no_head)[slices(person.box)] <= _AROUND * opinion.patch
-    is_head = has_values(cells, HEAD) & (is_near | (local.head >= _MAYBE) | _has_sure_joints(person))
+    is_head = has_values(cells, HEAD) & (is_near | (local.head >= _MAYBE) | has_sure_joints(person))
     stays = has_values(cells, [0, *_FACE, _HAND]) | is_head | (inside & (local.bound < 0.5))
     return replace(person, cells=np.where(stays, cells, np.where(inside, local.parts, np.uint8(FRINGE))))
 

@@ -28,7 +28,7 @@ def reassigned(
     `Head`, that keep their owners. A face goes wholly to one person later, so that an error could show it.
     """
     masks = {each: has_values(each.within(whole(grid)), range(1, FRINGE)) for each in people}
-    costs = {each: cost for each, mask in masks.items() if (cost := _cost(mask, maps)) is not None}
+    costs = {each: cost for each, mask in masks.items() if (cost := misfit(mask, maps)) is not None}
     if len(costs) < 2:
         return [*people]
     parts, best = reduce(united, costs).within(whole(grid)), np.argmin([*costs.values()], 0)
@@ -45,7 +45,7 @@ def reassigned(
     return [changed.get(each, each) for each in people]
 
 
-def _cost(mask: Mask, maps: OwnerMaps) -> Float32Array | None:
+def misfit(mask: Mask, maps: OwnerMaps) -> Float32Array | None:
     """How badly each cell fits the owner of a mask (rows, columns); None if they are too small."""
     is_own, is_person = (imaging.resize_map(each, maps.embeddings.shape) > 0 for each in (mask.view("u1"), maps.logits))
     if len(points := maps.embeddings[is_own & is_person]) < _LEAST * is_own.size:

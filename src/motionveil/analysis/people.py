@@ -127,15 +127,16 @@ class PeopleFinder:
         certain = union((each for each in found if each.score >= _CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
 
-    def owners(self, frame: UInt8Array) -> tuple[Opinion, OwnerMaps]:
-        """What DINOv2 sees in a frame at a resolution that is enough for large people, and who of them is who."""
-        maps, owners = self.classifier.with_owners(frame, _QUICK_PATCHES)
-        return Opinion.of(maps, grid_of(*frame.shape[:2])), owners
+    def owners(self, frame: UInt8Array, window: Box | None = None) -> tuple[Opinion, OwnerMaps]:
+        """What DINOv2 sees of those who are large in a frame, or in a window of it, and who of them is who."""
+        left, top, right, bottom = window or whole(grid_of(*frame.shape[:2]))
+        maps, owners = self.classifier.with_owners(_crop(frame, window) if window else frame, _QUICK_PATCHES)
+        return Opinion.of(maps, (bottom - top, right - left)), owners
 
     def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:
         """Whether the segmenter, looking at these boxes of a frame, takes any of the cells of a mask for a person."""
         for box in places:
-            window, half = _window_around(box, cells.shape)
+            window, half = window_around(box, cells.shape)
             if window is not None:
                 side = _side_of(window, half) if _is_small(box, cells.shape) else _GLANCE
                 person, inside = self._segment(frame, window, 0, side).person, cells[slices(window)]
@@ -160,7 +161,7 @@ class PeopleFinder:
         covered, scale = union(found, opinion.grid), opinion.grid[0] / len(frame)
         for left, top, right, bottom in np.rint(boxes[boxes[:, 4] >= _DISPUTED, :4] * scale).astype(int).tolist():
             box = left, top, right, bottom
-            window = _window_around(box, opinion.grid)[0]
+            window = window_around(box, opinion.grid)[0]
             if window and area(box) and not _is_small(box, opinion.grid) and covered[slices(box)].mean() < 0.3:
                 close = self._opinion(frame, window, 2 * _CROP_PATCHES)
                 if ((close.person >= 0.5) & has_values(close.parts, HEAD))[slices(box, window)].mean() > 0.02:
@@ -209,7 +210,7 @@ class PeopleFinder:
         self, frame: UInt8Array, box: Box, opinion: Opinion, *, may_ask: bool
     ) -> tuple[list[Detection], Opinion]:
         """The people in a box, from a crop around it. may_ask: whether DINOv2 adds to its opinion in case of doubt."""
-        (window, half), inside = _window_around(box, opinion.grid), grown(box, 2, opinion.grid)
+        (window, half), inside = window_around(box, opinion.grid), grown(box, 2, opinion.grid)
         if window is None or inside is None:
             return [], opinion
         segmentation = self._segment(frame, window, int(opinion.turns(window).argmax()), _side_of(window, half))
@@ -235,7 +236,7 @@ def _tiles(length: int, most: float) -> list[slice]:
     return [slice(round(0.9 * size * index), round(0.9 * size * index + size)) for index in range(count)]
 
 
-def _window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:
+def window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:
     """The part within a grid of the square for a close look at a box, and half of its side."""
     half = max(12, round(_CONTEXT * max(box[2] - box[0], box[3] - box[1]) / 2))
     x, y = (box[0] + box[2]) // 2, (box[1] + box[3]) // 2
@@ -243,7 +244,7 @@ def _window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:
 
 
 def _side_of(window: Box, half: int) -> int:
-    """The short side in pixels of a close look at the result of `_window_around`."""
+    """The short side in pixels of a close look at the result of `window_around`."""
     return round(_CROP * min(window[2] - window[0], window[3] - window[1]) / (2 * half))
 
 

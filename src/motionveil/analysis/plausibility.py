@@ -21,6 +21,7 @@ _CROWN = 1.6  # width of the top of a head, in its radii
 _SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to the root of their area
 _ON_PARTS = 0.3  # least share of a head that lies on the parts of one
 _ENCLOSED = 0.6  # largest share of a ring around a head that lies on its silhouette
+_PIN = 0.33  # least width of a head, relative to the thickest part of its body
 _ABOVE = 0.2  # largest share of that silhouette above its crown
 
 
@@ -62,7 +63,7 @@ def within_frame(person: Detection) -> Detection:
 
 
 def with_outstanding_head(person: Detection) -> Detection:
-    """A head that only the parts show must lie on them, and stand out at the top. A dark sleeve does not."""
+    """A head that only the parts show must lie on them, fit the body, and stand out on top. A dark sleeve does not."""
     if person.head is None or (head := Head(*person.head.tolist())).eyes >= 0:
         return person
     x, y, reach = round(head.x), round(head.y), round(2 * head.radius) + 1
@@ -72,7 +73,10 @@ def with_outstanding_head(person: Detection) -> Detection:
     enclosed = has_values(cells, range(1, FRINGE))[(distances > 0.8) & (distances <= 1)].mean()
     above = person.silhouette[: max(0, round(head.y - 1.2 * head.radius) - person.top)].sum()
     is_on_top = above < _ABOVE * person.silhouette.sum()
-    return person if on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top else replace(person, head=None)
+    fits = head.radius > _PIN * imaging.distance_transform(np.pad(person.silhouette, 1)).max()
+    return (
+        person if on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top and fits else replace(person, head=None)
+    )
 
 
 def _in_one_piece(person: Detection) -> Detection:

@@ -21,6 +21,7 @@ class _Track:
     time: float  # of the last detection
     until: float  # the time up to which it waits
     best: float  # score
+    is_new: bool  # whether it was detected only once
 
 
 class Tracker:
@@ -68,7 +69,7 @@ class Tracker:
                 histogram = memory * track.expected.colours**2 + (1 - memory) * each.colours**2
                 each = replace(each, colours=np.sqrt(histogram, dtype=np.float32))
             best = max(each.score, track.best if track else 0.0)
-            self._tracks[key] = _Track(each, time, time + self._tuning.patience, best)
+            self._tracks[key] = _Track(each, time, time + self._tuning.patience, best, track is None)
 
     def _advance(self, keyframe: Keyframe) -> None:
         """Move the tracks to a keyframe, and end those that have waited too long."""
@@ -93,6 +94,8 @@ class Tracker:
         affinities[affinities < self._tuning.least_affinity] = 0
         # Whoever has vanished behind somebody is expected in the same place, and would take over their detections.
         affinities *= [1 if self._tracks[each.track].time == self._time else self._tuning.missed for each in expected]
+        # If somebody is detected twice for a moment, as on both sides of a pole, their older track goes on.
+        affinities *= [self._tuning.tentative if self._tracks[each.track].is_new else 1 for each in expected]
         return [pair for pair in best_pairs(affinities) if affinities[pair]]
 
     def _affinity(self, detection: Detection, expected: Detection, nearness: float) -> float:

@@ -46,6 +46,7 @@ TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
+_CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
@@ -119,7 +120,9 @@ def layers_of(
         if side.hand is not None:
             forearm = forearm if side.opacity else _forearm(side.hand, person)
             layer = limbs(_hand(side.hand, forearm), SKIN, scale, (48, 192))
-            yield layer if side.opacity or _is_bare(person) else _in_sleeve(layer, forearm, outfit.top)
+            if not side.opacity:
+                layer = _merging(layer if _is_bare(person) else _in_sleeve(layer, forearm, outfit.top), side.hand)
+            yield layer
         elif side.opacity:
             mitten = pose.stroke([wrist, knuckles], (0.095, 0.11)), pose.stroke([wrist, side.thumb], (0.08, 0.05))
             yield limbs([[forearm, *mitten]], SKIN, scale, (24, 72))._replace(opacity=side.opacity)
@@ -153,6 +156,15 @@ def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
         is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
         end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
     return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
+
+
+def _merging(layer: Layer, hand: Float32Array) -> Layer:
+    """A hand whose forearm fades into the body behind it. Its direction is a guess, and it would end in a stump."""
+    wrist, size = complex(*hand[0, :2]), size_of_hand(hand)
+    back, (x, y) = direction(wrist - complex(*hand[9, :2])), layer.window.offsets(wrist)
+    start = max(((each - wrist) / back).real for each in _points(hand))
+    beyond = (x * back.real + y * back.imag - start) / size
+    return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
 
 
 def _in_sleeve(layer: Layer, forearm: Stroke, top: Colour) -> Layer:
@@ -207,7 +219,8 @@ def _body(
         # The parts take raised arms for hair.
         window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
         shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
-        if not pose.sides and head.eyes >= 0 and head.down_y > 0.8 and head.radius * window.scale > 0.12 * size:
+        is_close_up = head.radius > max(0.12 * size / window.scale, _CLOSE_UP * min(person.grid))
+        if not pose.sides and head.eyes >= 0 and head.down_y > 0.8 and is_close_up:
             # Beside an upright face in close-up is hair, a seat or somebody else, unless it leads to a hand.
             chest = complex(head.x, head.y + 3 * head.radius)
             arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
@@ -225,14 +238,7 @@ def _body(
     elif _is_bare(person):
         bare = [_HAND, _ARM, *HEAD[1:]] if head is None else [_HAND]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
-        # Drawn fingers replace those of the silhouette. If there is much more of it, that would sever an arm.
-        room = float(
-            np.interp(person.shares.sum() / sum((size_of_hand(each) ** 2 for each in hands), 1.0), (2, 3), (0.55, 0))
-        )
-        fingers = (
-            Stroke(_points(hand[[*each[1:]]]), [room * size_of_hand(hand)] * 4) for hand in hands for each in FINGERS
-        )
-        shape = cv2.subtract(shape, cv2.min(window.mask(fingers), skin))
+        shape = cv2.subtract(shape, cv2.min(_around_fingers(hands, shape, window), skin))
     if pose.head is None and not hands and person.box[1] > 0:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
         colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
@@ -245,6 +251,18 @@ def _body(
     colours[skin > 127] = SKIN
     pixels = cv2.multiply(cv2.GaussianBlur(colours, (3, 3), 0), cv2.merge([light] * 3), scale=1 / 200)
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
+
+
+def _around_fingers(hands: Sequence[Float32Array], shape: UInt8Array, window: Window) -> UInt8Array:
+    """The mask of what drawn fingers replace in a silhouette. An arm that leads away from them stays."""
+    mask = np.zeros_like(shape)
+    for hand in hands:
+        room = 0.55 * size_of_hand(hand)
+        near = window.mask(Stroke(_points(hand[[*each]]), [0.8 * room] * 5) for each in FINGERS)
+        arms = distance_transform((shape > 127) & (near == 0)) > 0.15 * room * window.scale
+        fingers = window.mask(Stroke(_points(hand[[*each[1:]]]), [room] * 4) for each in FINGERS)
+        mask |= fingers * (distance_transform(~arms) > 1.3 * room * window.scale)
+    return mask
 
 
 def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:

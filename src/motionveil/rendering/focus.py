@@ -142,9 +142,16 @@ def _draw(
         if memory > 0 and last is not None:
             haze += np.float32(np.exp(-seconds / memory)) * (last - haze)
         _lay_haze(picture, haze, room())
-    for index, layer in enumerate(figure.layers):
-        if (opacity := (1 - (index < count) * blur / _SHARP) * layer.opacity) > 0:
-            lay(picture, len(picture) / figure.person.grid[0], layer._replace(opacity=opacity))
+    scale, sharpness = len(picture) / figure.person.grid[0], 1 - blur / _SHARP
+    if sharpness > 0:
+        # If the layers faded one by one, a neck would show through its head.
+        sharp = picture.copy() if blur else picture
+        for layer in figure.layers[:count]:
+            lay(sharp, scale, layer)
+        if blur:
+            cv2.addWeighted(sharp, sharpness, picture, 1 - sharpness, 0, picture)
+    for layer in figure.layers[count:]:
+        lay(picture, scale, layer)
     return haze
 
 

@@ -80,12 +80,16 @@ class Window(NamedTuple):
 
 
 class Layer(NamedTuple):
-    """A picture (h, w, 4) uint8 in a window. Its outline is where the last channel crosses 128, over `edge` pixels."""
+    """A picture (h, w, 4) uint8 in a window. Its outline is where the last channel crosses 128, over `edge` pixels.
+
+    fading: (h, w), a factor on the opacity.
+    """
 
     window: Window
     pixels: UInt8Array
     edge: float
     opacity: float = 1.0
+    fading: Float32Array | None = None
 
 
 def direction(vector: complex) -> complex:
@@ -106,6 +110,8 @@ def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
     placed = cv2.warpAffine(layer.pixels, matrix, inside.shape[1::-1], borderMode=cv2.BORDER_REPLICATE)
     ramp = ((np.arange(256, dtype=np.float32) / 255 - 0.5) * max(2.5, layer.edge * zoom) + 0.5).clip(0, 1)
     alpha = cv2.LUT(cv2.extractChannel(placed, 3), ramp * np.float32(layer.opacity))
+    if layer.fading is not None:
+        alpha *= cv2.warpAffine(layer.fading, matrix, inside.shape[1::-1], borderMode=cv2.BORDER_REPLICATE)
     colours = cv2.cvtColor(placed, cv2.COLOR_RGBA2RGB)
     colours = cv2.cvtColor(colours, cv2.COLOR_RGB2RGBA) if canvas.shape[2] == 4 else colours
     cv2.blendLinear(colours, inside, alpha, 1 - alpha, inside)
