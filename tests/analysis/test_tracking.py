@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import permutations
 
@@ -20,15 +21,29 @@ def person(left: int, hue: float) -> Detection:
     return Detection(left, 20, np.ones((80, 30), np.uint8), 0.9, colours=colours)
 
 
-@pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), missed=1.0), 2)])
-def test_somebody_in_front_keeps_their_track_when_the_light_changes(tuning: Tuning, track: int) -> None:
-    frames = [(person(40, 0.0), person(55, 0.3)), (person(40, 0.0),), (person(40, 0.2),)]
+def last_tracks(frames: Sequence[tuple[Detection, ...]], tuning: Tuning) -> list[int]:
     tracker, flows = Tracker(tuning), np.zeros((1, 24, 24, 2), np.float32)
     *_, last = (
         tracker(Keyframe(index, (index / 5,), flows if index else None, np.zeros((120, 120), bool), people))
         for index, people in enumerate(frames)
     )
-    assert last.detections[0].track == track
+    return [each.track for each in last.detections]
+
+
+@pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), missed=1.0), 2)])
+def test_somebody_in_front_keeps_their_track_when_the_light_changes(tuning: Tuning, track: int) -> None:
+    frames = [(person(40, 0.0), person(55, 0.3)), (person(40, 0.0),), (person(40, 0.2),)]
+    assert last_tracks(frames, tuning) == [track]
+
+
+@pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), tentative=1.0), 2)])
+def test_somebody_who_is_detected_twice_for_a_moment_keeps_their_track(tuning: Tuning, track: int) -> None:
+    frames = [(person(40, 0),), (person(40, 0), person(52, 0)), (person(47, 0),)]
+    assert last_tracks(frames, tuning) == [track]
+
+
+def test_what_is_only_assumed_does_not_continue_a_track() -> None:
+    assert last_tracks([(person(40, 0),), (replace(person(40, 0), is_assumed=True),)], Tuning()) == [2]
 
 
 def test_a_lost_track_does_not_move_on_with_somebody_whose_box_only_passes_over_it() -> None:

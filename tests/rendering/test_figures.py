@@ -69,11 +69,11 @@ def test_a_skeleton_is_much_thinner_than_a_figure(clip: Clip) -> None:
     assert 0.02 * figure < skeleton < 0.5 * figure
 
 
-def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = None) -> np.ndarray:
+def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = None, side: int = 200) -> np.ndarray:
     """The picture of a figure with a blue top, whose silhouette is a square of one part."""
     parts = np.full((160, 160), 1 + BODY_PARTS.index(part), np.uint8)
     values = None if head is None else np.array(head, np.float32)
-    person = Silhouette(1, (20, 20, 180, 180), (200, 200), np.ones(parts.shape, np.float32), parts, keypoints, values)
+    person = Silhouette(1, (20, 20, 180, 180), (side, side), np.ones(parts.shape, np.float32), parts, keypoints, values)
     picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
     cloth.advance(person, None)
     for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
@@ -94,3 +94,15 @@ def test_a_hand_without_an_arm_comes_out_of_a_sleeve(part: str, has_sleeve: bool
 def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) -> None:
     beside, below = block("torso", head=Head(100, 55, radius, 0, 1, 0, 0, -1))[[55, 150], 150]
     assert (beside.any(), below.any()) == (not is_close_up, True)
+
+
+def test_a_body_beside_a_distant_face_stays() -> None:
+    assert block("torso", head=Head(100, 55, 25, 0, 1, 0, 0, -1), side=800)[55, 150].any()
+
+
+def test_a_guessed_forearm_does_not_end_in_a_stump() -> None:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[HANDS[0]] = 100, 70, 1, 0
+    keypoints[HANDS[0].start, 1] = 100
+    differs = cv2.absdiff(block("hand", keypoints), block("hand")).max((1, 2)) > 12
+    assert differs[[85, 140]].tolist() == [True, False]

@@ -37,6 +37,12 @@ def test_a_vague_figure_has_a_soft_outline_but_is_opaque() -> None:
     assert abs(vague[100] - sharp[100]) < 10
 
 
+def test_a_body_does_not_show_through_the_head_of_a_half_sharp_figure() -> None:
+    figure, head = disc(0.45), limbs([[Stroke([100 + 100j] * 2, [20, 20])]], (0, 0, 0), 1.0, (48, 192))
+    assert 0.5 < figure.blur < 1.5
+    assert film([figure._replace(layers=[*figure.layers, head])])[0, 100] == 0
+
+
 def test_a_haze_needs_a_cover() -> None:
     assert not film([disc(1.0)], covered=False).any()
 

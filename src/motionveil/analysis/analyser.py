@@ -152,15 +152,8 @@ class Analyser:
             return look
         people, grid = [each for each in look.detections if each.label == PERSON], grid_of(*look.frame.image.shape[:2])
         expected = _moved(before.detections, displacements(_flows(steps))[1][0], grid)
-        new = recovered(people, expected, lambda box: finder.owners(np.asarray(look.frame.image), box), grid)[
-            len(people) :
-        ]
-        new = [with_colours(each, imaging.resize_image(look.frame.image, grid)) for each in new]
-        return (
-            _Look(look.frame, look.opinion, (*look.detections, *new), owners_of(people + new, grid), look.lost)
-            if new
-            else look
-        )
+        new = recovered(people, expected, lambda box: finder.owners(np.asarray(look.frame.image), box), grid)
+        return _Look(look.frame, look.opinion, (*look.detections, *new), look.owners, look.lost)
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
         """Look at frames between two keyframes, until all are explained. frames: those after the first keyframe."""

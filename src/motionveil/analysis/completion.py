@@ -1,11 +1,12 @@
 """Completes those whom the segmenter sees only in part, or loses: in a fall, behind a pole, or in a fast pan.
 
-DINOv2 looks at them closely. It only adds cells, as it can miss somebody altogether who lies on a bed.
+DINOv2 looks at them closely. It only adds to the cover, as it can miss somebody altogether who lies on a bed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from itertools import islice
 
 import numpy as np
@@ -14,7 +15,7 @@ from .. import imaging
 from .._core.types import Mask
 from ..networks.dinov2 import OwnerMaps
 from ..scene.keypoints import Head
-from ..scene.scene import FRINGE, Box, Detection, cropped, has_values, union, united, whole
+from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, has_values, union, united, whole
 from .close_ups import has_sure_joints, is_close_up
 from .landmarks import Finder
 from .opinion import Opinion
@@ -45,7 +46,8 @@ def completed(found: Sequence[Detection], look: Look, finder: Finder) -> list[De
         if more.silhouette.sum() > _GAIN * person.silhouette.sum():
             face = Head(*np.array(person.head).tolist()) if has_face(person) else None
             again = finder.described(more, face, person.hands, others)
-            more = again if has_sure_joints(again) else more
+            if has_sure_joints(again):  # its finer outline must not take a head from what is hidden as one
+                more = united(again, replace(person, cells=person.cells * has_values(person.cells, HEAD)))
         people[people.index(person)] = more
     return people
 
@@ -53,9 +55,10 @@ def completed(found: Sequence[Detection], look: Look, finder: Finder) -> list[De
 def recovered(
     found: Sequence[Detection], expected: Iterable[Detection], look: Look, grid: tuple[int, int]
 ) -> list[Detection]:
-    """The people in a frame, and those of the last keyframe who are missing, if DINOv2 still sees them.
+    """What DINOv2 still sees of those who are expected in a frame, but were not found.
 
-    Their score falls each time, so that a thing that was once mistaken for a person is not followed for ever.
+    It may be only a part of them, or somebody else. So it is marked as assumed, and adds to the cover of their track
+    instead of continuing it. Its score falls each time, so that a thing is not followed for ever.
     """
     people = [*found]
     for last in islice(
@@ -66,9 +69,8 @@ def recovered(
             mask = _attached(last, people, window, _seen(opinion, owners))
             if (mask & _drawn(last, window)).sum() > _BACK * last.silhouette.sum():
                 cells = np.where(mask, opinion.parts, imaging.dilate(mask, 2 * _rim(mask)) * np.uint8(FRINGE))
-                cells[(cells == 0) & (last.within(window) > 0)] = FRINGE  # as it would be if they were missed
                 people += filter(None, [cropped(cells, window, min(_DECAY * last.score, _UNCONVINCING))])
-    return people
+    return [replace(each, is_assumed=True) for each in people[len(found) :]]
 
 
 def _deserves_look(person: Detection, grid: tuple[int, int]) -> bool:

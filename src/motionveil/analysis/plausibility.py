@@ -63,7 +63,7 @@ def within_frame(person: Detection) -> Detection:
 
 
 def with_outstanding_head(person: Detection) -> Detection:
-    """A head that only the parts show must lie on them, fit the body, and stand out on top. A dark sleeve does not."""
+    """A head that only the parts show must lie on them, and stand out at the top. A dark sleeve does not."""
     if person.head is None or (head := Head(*person.head.tolist())).eyes >= 0:
         return person
     x, y, reach = round(head.x), round(head.y), round(2 * head.radius) + 1
@@ -73,9 +73,14 @@ def with_outstanding_head(person: Detection) -> Detection:
     enclosed = has_values(cells, range(1, FRINGE))[(distances > 0.8) & (distances <= 1)].mean()
     above = person.silhouette[: max(0, round(head.y - 1.2 * head.radius) - person.top)].sum()
     is_on_top = above < _ABOVE * person.silhouette.sum()
-    fits = head.radius > _PIN * imaging.distance_transform(np.pad(person.silhouette, 1)).max()
-    return (
-        person if on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top and fits else replace(person, head=None)
+    if not (on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top):
+        return replace(person, head=None)
+    if head.radius > _PIN * imaging.distance_transform(np.pad(person.silhouette, 1)).max():
+        return person
+    # It is too small for this body: the visible end of a larger head, or somebody else's. It is only covered.
+    disc = Detection(x - reach, y - reach, (distances <= 0.7).view(np.uint8), 0).within(person.box)
+    return replace(
+        person, head=None, cells=np.where(disc & ~has_values(person.cells, HEAD), np.uint8(HEAD[0]), person.cells)
     )
 
 

@@ -55,8 +55,9 @@ class Tracker:
     def _update(self, detections: Sequence[Detection], time: float) -> None:
         """Continue tracks with their detections. Whoever has vanished in somebody else is expected there."""
         present, hosts = {each.track: each for each in detections}, set[int]()
+        seen = [each for each in detections if not each.is_assumed]
         for key, lost in self._tracks.items():
-            candidates = () if key in present or lost.best < self._tuning.convincing else detections
+            candidates = () if key in present or lost.best < self._tuning.convincing else seen
             host = max(candidates, key=lambda each: shared_cells(each, lost.expected), default=None)
             least = self._tuning.sliver * np.count_nonzero(lost.expected.cells)
             if host is not None and host.label == lost.expected.label and shared_cells(host, lost.expected) >= least:
@@ -93,14 +94,16 @@ class Tracker:
                     affinities[row, column] = self._affinity(detection, expected[column], float(nearness[column]))
         affinities[affinities < self._tuning.least_affinity] = 0
         # Whoever has vanished behind somebody is expected in the same place, and would take over their detections.
-        affinities *= [1 if self._tracks[each.track].time == self._time else self._tuning.missed for each in expected]
+        is_seen = np.array([self._tracks[each.track].time == self._time for each in expected], bool)
+        affinities[:, ~is_seen] *= self._tuning.missed
         # If somebody is detected twice for a moment, as on both sides of a pole, their older track goes on.
-        affinities *= [self._tuning.tentative if self._tracks[each.track].is_new else 1 for each in expected]
+        is_new = np.array([self._tracks[each.track].is_new for each in expected], bool)
+        affinities[np.ix_(affinities[:, is_seen & ~is_new].any(1), is_new)] *= self._tuning.tentative
         return [pair for pair in best_pairs(affinities) if affinities[pair]]
 
     def _affinity(self, detection: Detection, expected: Detection, nearness: float) -> float:
         """The mean of the IoU of masks and that of buffered boxes, lowered where colours differ."""
-        if detection.label != expected.label:
+        if (detection.label, detection.is_assumed) != (expected.label, expected.is_assumed):
             return 0.0
         if detection.silhouette.any() and expected.silhouette.any():  # a fringe may be a neighbour
             detection, expected = (
@@ -132,7 +135,7 @@ def similarity(colours: Float32Array | None, others: Float32Array | None) -> flo
 def hides(detection: Detection, other: Detection, tuning: Tuning) -> bool:
     """Whether a detection takes up part of the place of another of its kind."""
     shared = intersection(detection.box, other.box) if detection.label == other.label else None
-    return shared is not None and area(shared) >= tuning.sliver * area(other.box)
+    return shared is not None and not detection.is_assumed and area(shared) >= tuning.sliver * area(other.box)
 
 
 def _buffered(detection: Detection) -> Float32Array:

@@ -1,0 +1,66 @@
+"""A close look adds to the cover of those who are seen in part or lost, and never takes from it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.completion import Look, completed, recovered
+from motionveil.analysis.landmarks import Finder
+from motionveil.analysis.opinion import Opinion
+from motionveil.networks.dinov2 import OwnerMaps
+from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.scene.scene import FRINGE, Box, Detection, slices, whole
+
+from .test_close_ups import LEG, TORSO, opinion_of
+
+GRID = 200, 200
+
+
+def trunk(score: float = 0.5) -> Detection:
+    return Detection(50, 50, np.full((60, 30), TORSO, np.uint8), score)
+
+
+def look_of(logit: float = 5.0, distance: float = 0.0) -> Look:
+    """DINOv2 sees the trunk, legs with embeddings at this distance, and somebody apart on the left."""
+    logits, embeddings = np.full(GRID, -5, np.float32), np.zeros((*GRID, 16), np.float32)
+    logits[50:130, 50:80] = logits[50:130, 20:35] = logit
+    embeddings[110:, :, 0] = distance
+
+    def look(window: Box) -> tuple[Opinion, OwnerMaps]:
+        return opinion_of(LEG).within(window), OwnerMaps(logits[slices(window)], embeddings[slices(window)])
+
+    return look
+
+
+def cells_after(look: Look, *people: Detection) -> list[int]:
+    """The cells of the first person at the trunk, at the legs, and on the left."""
+    finder = Finder(LandmarkEstimator(), np.zeros((*GRID, 3), np.uint8), 1.0, GRID)
+    return [*completed(people, look, finder)[0].within(whole(GRID))[[80, 122, 80], [65, 65, 28]]]
+
+
+@pytest.mark.parametrize(("logit", "distance", "legs"), [(5, 0, LEG), (5, 2, FRINGE), (-5, 0, 0)])
+def test_attached_legs_are_covered_and_drawn_for_their_owner(logit: float, distance: float, legs: int) -> None:
+    assert cells_after(look_of(logit, distance), trunk()) == [TORSO, legs, 0]
+
+
+def test_nothing_is_added_to_somebody_certain_or_taken_from_a_neighbour() -> None:
+    assert cells_after(look_of(), trunk(0.9)) == [TORSO, 0, 0]
+    assert cells_after(look_of(), trunk(), replace(trunk(0.9), top=110)) == [TORSO, 0, 0]
+
+
+def test_somebody_who_is_lost_is_followed_for_a_while() -> None:
+    people, counts = [trunk(0.9)], []
+    for _ in range(12):
+        people = recovered([], people, look_of(), GRID)
+        assert all(each.is_assumed and each.within(whole(GRID))[122, 65] for each in people)
+        counts.append(len(people))
+    assert (counts[:4], counts[-1]) == ([1] * 4, 0)
+
+
+def test_nobody_is_recovered_who_was_found_or_has_left() -> None:
+    assert not recovered([trunk()], [trunk()], look_of(), GRID)
+    assert not recovered([], [trunk()], look_of(-5), GRID)
+    assert not recovered([], [trunk().shifted(500, 0)], look_of(), GRID)
