@@ -7,9 +7,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.merging import separated
-from motionveil.analysis.plausibility import plausible, with_heads_apart, with_outstanding_head
+from motionveil.analysis.plausibility import plausible, with_heads_apart
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
 from motionveil.scene.scene import HEAD, Detection
@@ -84,12 +83,3 @@ def test_a_hand_in_front_of_a_neighbour_goes_to_its_wrist(x: int, counts: list[i
     (keyframe,) = plausible([replace(keyframes_of([owner])[0], detections=(owner, neighbour))])
     assert [len(each.hands) for each in keyframe.detections] == counts
     assert counts[1] or keyframe.detections[1].within((x, 90, x + 1, 91)).item() == HAND
-
-
-@pytest.mark.parametrize(("width", "is_drawn"), [(30, True), (90, False)])
-def test_a_head_that_is_tiny_for_its_body_is_only_covered(width: int, is_drawn: bool) -> None:
-    cells = np.full((120, width), 1 + BODY_PARTS.index("torso"), np.uint8)
-    cells[:20], cells[3:17, 8:22] = 0, HEAD[0]
-    head = np.array(Head(15, 10, 9, 0, 1, 0, 0, 1, -1), np.float32)
-    person = with_outstanding_head(Detection(0, 0, cells, 0.8, head=head))
-    assert (person.head is not None, person.cells[10, 5] in HEAD) == (is_drawn, not is_drawn)

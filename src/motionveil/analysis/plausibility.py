@@ -21,7 +21,6 @@ _CROWN = 1.6  # width of the top of a head, in its radii
 _SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to the root of their area
 _ON_PARTS = 0.3  # least share of a head that lies on the parts of one
 _ENCLOSED = 0.6  # largest share of a ring around a head that lies on its silhouette
-_PIN = 0.33  # least width of a head, relative to the thickest part of its body
 _ABOVE = 0.2  # largest share of that silhouette above its crown
 
 
@@ -73,15 +72,7 @@ def with_outstanding_head(person: Detection) -> Detection:
     enclosed = has_values(cells, range(1, FRINGE))[(distances > 0.8) & (distances <= 1)].mean()
     above = person.silhouette[: max(0, round(head.y - 1.2 * head.radius) - person.top)].sum()
     is_on_top = above < _ABOVE * person.silhouette.sum()
-    if not (on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top):
-        return replace(person, head=None)
-    if head.radius > _PIN * imaging.distance_transform(np.pad(person.silhouette, 1)).max():
-        return person
-    # It is too small for this body: the visible end of a larger head, or somebody else's. It is only covered.
-    disc = Detection(x - reach, y - reach, (distances <= 0.7).view(np.uint8), 0).within(person.box)
-    return replace(
-        person, head=None, cells=np.where(disc & ~has_values(person.cells, HEAD), np.uint8(HEAD[0]), person.cells)
-    )
+    return person if on_parts > _ON_PARTS and enclosed < _ENCLOSED and is_on_top else replace(person, head=None)
 
 
 def _in_one_piece(person: Detection) -> Detection:
