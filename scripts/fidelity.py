@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import zlib
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from fractions import Fraction
@@ -132,6 +133,11 @@ def cover_at(index: int, scene: motionveil.Scene, hide: str) -> np.ndarray:
     return np.asarray(next(method.region.stream([motionveil.Clip(frame, index, (Fraction(time),))]))[0]) > 0
 
 
+def seed_of(clip: Path) -> int:
+    """Colours move the detector's results as much as most changes do, so each clip always gets the same ones."""
+    return zlib.crc32(clip.stem.encode())
+
+
 def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Networks, detect: Any) -> Counter[str]:
     references, counts = references_of(options.data, clip), Counter[str]()
     file, result = options.output / f"{clip.stem}.scene", options.output / "default" / f"{clip.stem}.mp4"
@@ -143,7 +149,7 @@ def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Net
         if options.cover_only:
             return counts
         if not result.exists():
-            motionveil.obfuscate_video(clip, result, scene=scene)
+            motionveil.obfuscate_video(clip, result, scene=scene, seed=seed_of(clip))
     originals, results = frames_at(clip, references), frames_at(result, references)
     for index, reference in references.items():
         changed = cv2.absdiff(cv2.blur(originals[index], (3, 3)), cv2.blur(results[index], (3, 3))).max(2) > VISIBLE
@@ -167,7 +173,7 @@ def judge_fingers(clip: Path, options: argparse.Namespace, networks: motionveil.
 
     result, counts = options.output / "default" / f"{clip.stem}.mp4", Counter[str]()
     if not result.exists():
-        motionveil.obfuscate_video(clip, result, networks=networks)
+        motionveil.obfuscate_video(clip, result, networks=networks, seed=seed_of(clip))
     for expected, found in zip(hands_in(clip), hands_in(result), strict=True):
         for hand in expected:
             is_near = np.linalg.norm(found - hand, axis=2) <= 0.2 * np.ptp(hand, axis=0).max()

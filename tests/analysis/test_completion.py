@@ -1,4 +1,4 @@
-"""A close look adds to the cover of those who are seen in part or lost, and never takes from it."""
+"""A close look adds to the cover of those who are seen in part, and never takes from it."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from motionveil.analysis.completion import Look, completed, recovered
+from motionveil.analysis.completion import Look, completed
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.opinion import Opinion
 from motionveil.networks.dinov2 import OwnerMaps
@@ -49,18 +49,3 @@ def test_attached_legs_are_covered_and_drawn_for_their_owner(logit: float, dista
 def test_nothing_is_added_to_somebody_certain_or_taken_from_a_neighbour() -> None:
     assert cells_after(look_of(), trunk(0.9)) == [TORSO, 0, 0]
     assert cells_after(look_of(), trunk(), replace(trunk(0.9), top=110)) == [TORSO, 0, 0]
-
-
-def test_somebody_who_is_lost_is_followed_for_a_while() -> None:
-    people, counts = [trunk(0.9)], []
-    for _ in range(12):
-        people = recovered([], people, look_of(), GRID)
-        assert all(each.is_assumed and each.within(whole(GRID))[122, 65] for each in people)
-        counts.append(len(people))
-    assert (counts[:4], counts[-1]) == ([1] * 4, 0)
-
-
-def test_nobody_is_recovered_who_was_found_or_has_left() -> None:
-    assert not recovered([trunk()], [trunk()], look_of(), GRID)
-    assert not recovered([], [trunk()], look_of(-5), GRID)
-    assert not recovered([], [trunk().shifted(500, 0)], look_of(), GRID)

@@ -42,10 +42,6 @@ def test_somebody_who_is_detected_twice_for_a_moment_keeps_their_track(tuning: T
     assert last_tracks(frames, tuning) == [track]
 
 
-def test_what_is_only_assumed_does_not_continue_a_track() -> None:
-    assert last_tracks([(person(40, 0),), (replace(person(40, 0), is_assumed=True),)], Tuning()) == [2]
-
-
 def test_a_lost_track_does_not_move_on_with_somebody_whose_box_only_passes_over_it() -> None:
     corner = np.ones((80, 70), np.uint8)
     corner[:75, 30:] = 0

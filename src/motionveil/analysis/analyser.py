@@ -19,7 +19,7 @@ from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, unio
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
-from .completion import completed, recovered
+from .completion import completed
 from .keyframes import (
     Change,
     Frame,
@@ -117,12 +117,10 @@ class Analyser:
                 yield tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))
                 continue
             onwards = displacements(_flows(stretch))[1][0]
-            end = self._look(
-                stretch[-1], places=[each.box for each in _moved(tracker.expected, onwards, reference.shape)]
-            )
+            end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, reference.shape))
             for found in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= found.frame.index]
-                look = self._recovered(self._followed(found, last, steps), last, steps)
+                look = self._followed(found, last, steps)
                 people = (last.owners | look.owners) > 0
                 flows = simplified(_flows(steps), union([*last.detections, *look.detections], reference.shape[:2]))
                 backwards = displacements(flows)[0][-1]
@@ -145,15 +143,6 @@ class Analyser:
         people = [each if each.colours is not None else with_colours(each, picture) for each in people]
         lost = [each for each in lost if each.is_body and each.is_lost(people)]
         return _Look(look.frame, look.opinion, (*people, *things), owners_of(people, grid), lost)
-
-    def _recovered(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:
-        """Add those who were there a moment ago, and whom only DINOv2 still sees. steps: see `_followed`."""
-        if (finder := self.people) is None or self.landmarks is None or not before.detections:
-            return look
-        people, grid = [each for each in look.detections if each.label == PERSON], grid_of(*look.frame.image.shape[:2])
-        expected = _moved(before.detections, displacements(_flows(steps))[1][0], grid)
-        new = recovered(people, expected, lambda box: finder.owners(np.asarray(look.frame.image), box), grid)
-        return _Look(look.frame, look.opinion, (*look.detections, *new), look.owners, look.lost)
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
         """Look at frames between two keyframes, until all are explained. frames: those after the first keyframe."""
@@ -183,8 +172,7 @@ class Analyser:
             sides = (first.opinion, to_first[index]), (last.opinion, to_last[index])
             opinion = Opinion.between(sides, change.other, change.new)
         expected = [*_moved(first.detections, -to_first[index], grid), *_moved(last.detections, -to_last[index], grid)]
-        places = [*(each.box for each in expected), *places_of(change.new, self.tuning.close_looks)]
-        look = self._look(both[index], opinion, places)
+        look = self._look(both[index], opinion, [*expected, *places_of(change.new, self.tuning.close_looks)])
         return [*self._between(first, frames[:index], look), look, *self._between(look, frames[index:], last)]
 
     def _may_show_more(self, frame: Frame, new: Mask) -> bool:
@@ -224,18 +212,18 @@ class Analyser:
         return people, opinion
 
     def _described(self, found: Sequence[Detection], image: UInt8Array, opinion: Opinion) -> list[Detection]:
-        """Add landmarks. Where that fails, DINOv2 corrects owners and outlines, and it is tried again."""
+        """Add landmarks. Where that fails, DINOv2 corrects owners or outlines, and it is tried again."""
         assert self.people is not None and self.landmarks is not None  # noqa: PT018
         finder = Finder.of(image, self.landmarks)
         people = with_limbs(with_landmarks(found, finder), opinion.grid)
-        if has_close_ups(people, opinion):
-            quick, owners = self.people.owners(image)
-            faces = (each.head for each in people if each.head is not None and has_face(each))
-            if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
-                people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
-            people = with_close_ups(people, opinion.refreshed(quick), owners)
-            people = [each if has_face(each) else finder.with_profile(each) for each in people]
-        return completed(people, partial(self.people.owners, image), finder)
+        if not has_close_ups(people, opinion):
+            return completed(people, partial(self.people.owners, image), finder)
+        quick, owners = self.people.owners(image)
+        faces = (each.head for each in people if each.head is not None and has_face(each))
+        if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
+            people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
+        people = with_close_ups(people, opinion.refreshed(quick), owners)
+        return [each if has_face(each) else finder.with_profile(each) for each in people]
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:
@@ -261,10 +249,10 @@ def _flows(frames: Iterable[Frame]) -> Float32Array:
     return np.stack([frame.flow for frame in frames if frame.flow is not None])
 
 
-def _moved(detections: Iterable[Detection], flow: Float32Array, grid: tuple[int, ...]) -> list[Detection]:
-    """The people among detections, moved along a flow."""
+def _moved(detections: Iterable[Detection], flow: Float32Array, grid: tuple[int, ...]) -> list[Box]:
+    """The boxes of people, moved along a flow."""
     size = grid[0], grid[1]
-    return [each.shifted(*shift_of(each, flow, size)) for each in detections if each.label == PERSON]
+    return [each.shifted(*shift_of(each, flow, size)).box for each in detections if each.label == PERSON]
 
 
 def _with_future(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[list[Keyframe]]:

@@ -40,7 +40,7 @@ def _divided(
 ) -> dict[int, Detection]:
     """Somebody who is lost, and the detection in which they are, by their tracks; empty if they are in none."""
     host = max(found.values(), key=lambda each: shared_cells(each, lost))
-    if host.track not in expected or host.is_assumed:
+    if host.track not in expected:
         return {}
     own, theirs = (~np.isin(each.within(host.box), (0, FRINGE)) for each in (expected[host.track], lost))
     is_theirs = host.silhouette & (imaging.distance_transform(~theirs) < imaging.distance_transform(~own))

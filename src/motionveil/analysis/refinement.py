@@ -26,6 +26,8 @@ from ..scene.scene import (
     Sighting,
     Track,
     area,
+    cropped,
+    has_values,
     intersection,
     joined_spans,
     shared_cells,
@@ -279,8 +281,7 @@ def _followed(
         return None
     # What is uncertain is covered, but no figure is made up for it.
     is_still = is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2
-    may_have_left = last.seen.left <= 0 or last.seen.box[2] >= keyframe.grid[1]
-    is_evident = not is_behind and (is_brief or (is_still and not may_have_left))
+    is_evident = not is_behind and (is_brief or (is_still and not _may_have_left(last.seen, keyframe.grid[1])))
     is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
     assumed = place if is_evident else place.as_fringe()
     if gap is not None:  # flow lags behind those who are small and fast
@@ -290,6 +291,12 @@ def _followed(
         ]
         assumed = united(assumed, place.as_fringe().shifted(*(way - _centre(place.box))))
     return now, assumed
+
+
+def _may_have_left(person: Detection, width: int) -> bool:
+    """Whether a side of the frame cuts somebody's head or, if none is seen, any of them."""
+    place = cropped(has_values(person.cells, HEAD).view(np.uint8), person.box, 0) or person
+    return place.left <= 0 or place.box[2] >= width
 
 
 def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:

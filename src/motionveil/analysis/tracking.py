@@ -55,9 +55,8 @@ class Tracker:
     def _update(self, detections: Sequence[Detection], time: float) -> None:
         """Continue tracks with their detections. Whoever has vanished in somebody else is expected there."""
         present, hosts = {each.track: each for each in detections}, set[int]()
-        seen = [each for each in detections if not each.is_assumed]
         for key, lost in self._tracks.items():
-            candidates = () if key in present or lost.best < self._tuning.convincing else seen
+            candidates = () if key in present or lost.best < self._tuning.convincing else detections
             host = max(candidates, key=lambda each: shared_cells(each, lost.expected), default=None)
             least = self._tuning.sliver * np.count_nonzero(lost.expected.cells)
             if host is not None and host.label == lost.expected.label and shared_cells(host, lost.expected) >= least:
@@ -103,7 +102,7 @@ class Tracker:
 
     def _affinity(self, detection: Detection, expected: Detection, nearness: float) -> float:
         """The mean of the IoU of masks and that of buffered boxes, lowered where colours differ."""
-        if (detection.label, detection.is_assumed) != (expected.label, expected.is_assumed):
+        if detection.label != expected.label:
             return 0.0
         if detection.silhouette.any() and expected.silhouette.any():  # a fringe may be a neighbour
             detection, expected = (
@@ -135,7 +134,7 @@ def similarity(colours: Float32Array | None, others: Float32Array | None) -> flo
 def hides(detection: Detection, other: Detection, tuning: Tuning) -> bool:
     """Whether a detection takes up part of the place of another of its kind."""
     shared = intersection(detection.box, other.box) if detection.label == other.label else None
-    return shared is not None and not detection.is_assumed and area(shared) >= tuning.sliver * area(other.box)
+    return shared is not None and area(shared) >= tuning.sliver * area(other.box)
 
 
 def _buffered(detection: Detection) -> Float32Array:

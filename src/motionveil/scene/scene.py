@@ -50,7 +50,7 @@ class Detection:
         colours: (1024,) float32, the root of a colour histogram, so that a dot product is a similarity from 0 to 1.
         keypoints: (64, 4) float32: x, y, confidence and depth of `KEYPOINTS`. The body and each hand are 0 if unknown.
         head: (10,) float32, see `Head`.
-        is_assumed: Whether it was carried over or followed from another keyframe, because it was missed in this one.
+        is_assumed: Whether it was carried over from another keyframe, because the networks missed it in this one.
         is_recognised: Whether its colours fit its own track at least as well as any other.
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
