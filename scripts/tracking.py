@@ -50,7 +50,6 @@ RULES: dict[str, dict[str, Any]] = {
     "tracks wait, and are looked for closely": {"patience": 0.0},
     "colours count in tracking": {"colour_weight": 0.0},
     "tracks that were just seen come first": {"missed": 1.0},
-    "older tracks come before new ones": {"tentative": 1.0},
     "pieces of a track are joined": {"join_seconds": 0.0},
     "people who touch are divided": {"merged_share": inf},
     "gaps are bridged": {"gap_seconds": 0.0},
@@ -200,7 +199,7 @@ def judge_rules(options: argparse.Namespace) -> None:
                 base = measured(*found, Tuning(), labels)
             worse = np.subtract(measured(*found, tuning, labels), base) / [*_MEASURES.values()]
             # Flicker is a side effect of most rules, and counts only for those against it.
-            worse[-2:] *= bool(changes.keys() & {"gap_seconds", "missed", "tentative"}), "lasting_seconds" in changes
+            worse[-2:] *= "gap_seconds" in changes or "missed" in changes, "lasting_seconds" in changes
             helps, harms = ([*compress(_MEASURES, sign * worse >= 1)] for sign in (1, -1))
             for counter, counts in ((tried, True), (helped, helps), (harmed, harms)):
                 counter[name] += bool(counts)

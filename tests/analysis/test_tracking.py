@@ -10,9 +10,12 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.merging import separated
+from motionveil.analysis.refinement import Summary, carried, resolve, summarise
 from motionveil.analysis.tracking import Tracker, best_pairs
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.scene import FRINGE, Detection, Keyframe
+from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
+
+from .test_close_ups import TORSO
 
 
 def person(left: int, hue: float) -> Detection:
@@ -21,25 +24,40 @@ def person(left: int, hue: float) -> Detection:
     return Detection(left, 20, np.ones((80, 30), np.uint8), 0.9, colours=colours)
 
 
-def last_tracks(frames: Sequence[tuple[Detection, ...]], tuning: Tuning) -> list[int]:
+def tracked(frames: Sequence[tuple[Detection, ...]], tuning: Tuning) -> list[Keyframe]:
     tracker, flows = Tracker(tuning), np.zeros((1, 24, 24, 2), np.float32)
-    *_, last = (
+    return [
         tracker(Keyframe(index, (index / 5,), flows if index else None, np.zeros((120, 120), bool), people))
         for index, people in enumerate(frames)
-    )
-    return [each.track for each in last.detections]
+    ]
 
 
 @pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), missed=1.0), 2)])
 def test_somebody_in_front_keeps_their_track_when_the_light_changes(tuning: Tuning, track: int) -> None:
     frames = [(person(40, 0.0), person(55, 0.3)), (person(40, 0.0),), (person(40, 0.2),)]
-    assert last_tracks(frames, tuning) == [track]
+    assert tracked(frames, tuning)[-1].detections[0].track == track
 
 
-@pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), tentative=1.0), 2)])
+@pytest.mark.parametrize(("tuning", "track"), [(Tuning(), 1), (replace(Tuning(), missed=1.0), 2)])
 def test_somebody_who_is_detected_twice_for_a_moment_keeps_their_track(tuning: Tuning, track: int) -> None:
     frames = [(person(40, 0),), (person(40, 0), person(52, 0)), (person(47, 0),)]
-    assert last_tracks(frames, tuning) == [track]
+    assert tracked(frames, tuning)[-1].detections[0].track == track
+
+
+def test_a_double_in_one_keyframe_gets_no_number() -> None:
+    one, two = (replace(person(left, 0), head=np.ones(10, np.float32)) for left in (40, 52))
+    summaries = dict[int, Summary]()
+    list(summarise(tracked([(one,), (one, two), (one,)], Tuning()), summaries, Tuning()))
+    assert [each.number for each in resolve(summaries, Tuning()).values()] == [1, 0]
+
+
+@pytest.mark.parametrize(("column", "stays"), [(10, True), (0, False)])
+def test_somebody_still_at_the_edge_keeps_their_parts_if_their_head_is_inside(column: int, stays: bool) -> None:
+    cells, summaries = np.full((80, 30), TORSO, np.uint8), dict[int, Summary]()
+    cells[:10, column : column + 10] = HEAD[0]
+    keyframes = [*summarise(tracked([(Detection(0, 20, cells, 0.9),), (), ()], Tuning()), summaries, Tuning())]
+    *_, last = carried(keyframes, summaries, Tuning())
+    assert (last.detections[0].cells == HEAD[0]).any() == stays
 
 
 def test_a_lost_track_does_not_move_on_with_somebody_whose_box_only_passes_over_it() -> None:

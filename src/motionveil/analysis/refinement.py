@@ -79,10 +79,12 @@ class Summary:
         return self.score >= tuning.convincing
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
-        """What splits off somebody for a moment, and shows none of the landmarks that they do, gets no figure."""
+        """What splits off somebody for one keyframe, or for a moment without their landmarks, gets no figure."""
         seconds = sum(last.time - first.time for first, last in self.runs)
-        has_host = any(others[key].has_landmarks for key in self.contacts if key in others)
-        return has_host and not self.has_landmarks and seconds < tuning.patience
+        hosts = [others[key] for key in self.contacts if key in others and others[key].has_landmarks]
+        if self.start == self.end and self.occluded and any(each.start < self.start < each.end for each in hosts):
+            return True
+        return bool(hosts) and not self.has_landmarks and seconds < tuning.patience
 
 
 def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuning: Tuning) -> Iterator[Keyframe]:

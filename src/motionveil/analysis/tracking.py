@@ -97,7 +97,7 @@ class Tracker:
         affinities[:, ~is_seen] *= self._tuning.missed
         # If somebody is detected twice for a moment, as on both sides of a pole, their older track goes on.
         is_new = np.array([self._tracks[each.track].is_new for each in expected], bool)
-        affinities[np.ix_(affinities[:, is_seen & ~is_new].any(1), is_seen & is_new)] *= self._tuning.tentative
+        affinities[np.ix_(affinities[:, is_seen & ~is_new].any(1), is_seen & is_new)] *= self._tuning.missed
         return [pair for pair in best_pairs(affinities) if affinities[pair]]
 
     def _affinity(self, detection: Detection, expected: Detection, nearness: float) -> float:

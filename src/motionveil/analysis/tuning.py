@@ -23,8 +23,7 @@ class Tuning:
 
     # Tracking
     least_affinity: float = 0.15  # of a detection with the track that it continues
-    missed: float = 0.7  # factor of that affinity for a track that was missed in the last keyframe
-    tentative: float = 0.7  # the same for a track that was detected only once, against an older one beside it
+    missed: float = 0.7  # factor of that affinity for a track that was missed in the last keyframe, or is new in it
     colour_weight: float = 2.0  # exponent of the similarity of colours in the affinity
     colour_memory: float = 0.85  # weight of the past in the colours of a track
     patience: float = 1.0  # for which a track waits, and is looked for closely
