@@ -12,7 +12,7 @@ from dataclasses import replace
 import numpy as np
 
 from .. import imaging
-from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array
 from ..networks.dinov2 import OwnerMaps
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, slices, whole
 from .opinion import Opinion
@@ -71,7 +71,7 @@ def has_sure_joints(person: Detection) -> bool:
 def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, logits: Float32Array) -> Detection:
     local, cells = opinion.within(person.box), person.cells
     # A head in their fringe may be that of a neighbour who was missed.
-    is_taken = np.any([local.head >= _HEAD, *(_is_drawn(each.within(person.box)) for each in others)], 0)
+    is_taken = np.any([local.head >= _HEAD, *(each.silhouette_in(person.box) for each in others)], 0)
     # DINOv2 is faintly sure of whatever somebody touches, so the level rises with its certainty about them.
     level = min(float(np.median(logits[person.silhouette])) / 4, _LEVEL)
     inside = imaging.smooth(logits + np.where(person.silhouette, _PRIOR, -_PRIOR), opinion.patch / 10) > level
@@ -85,7 +85,3 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     is_head = has_values(cells, HEAD) & (is_near | (local.head >= _MAYBE) | has_sure_joints(person))
     stays = has_values(cells, [0, *_FACE, _HAND]) | is_head | (inside & (local.bound < 0.5))
     return replace(person, cells=np.where(stays, cells, np.where(inside, local.parts, np.uint8(FRINGE))))
-
-
-def _is_drawn(cells: UInt8Array) -> Mask:
-    return has_values(cells, range(1, FRINGE))

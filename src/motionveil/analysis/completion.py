@@ -55,7 +55,7 @@ def _with_rest(
     person: Detection, others: Sequence[Detection], window: Box, opinion: Opinion, owners: OwnerMaps
 ) -> Detection:
     """Add what both heads see attached to somebody, beyond a mere rim. If it may be another's, it is only covered."""
-    own, *theirs = (has_values(each.within(window), range(1, FRINGE)) for each in (person, *others))
+    own, *theirs = (each.silhouette_in(window) for each in (person, *others))
     seen, rim = (opinion.person >= 0.5) & (imaging.resize_map(owners.logits, own.shape) > 0), _RIM * max(own.shape)
     if seen[own].mean() < 0.5:
         return person

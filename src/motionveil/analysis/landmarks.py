@@ -292,7 +292,7 @@ class Finder:
         finer = cv2.warpAffine(pose.silhouette, matrix, cells.shape[::-1], borderValue=0.5)
         mixed = 0.75 * finer + 0.25 * imaging.smooth(own.astype(np.float32), 1.5) > 0.5
         for other in others:
-            mixed &= own | has_values(other.within(box), (0, FRINGE))
+            mixed &= own | ~other.silhouette_in(box)
         iou = (mixed & own).sum() / (mixed | own).sum()
         # It refines the outline. It knows neither wide clothes nor close-ups, so it takes nothing from the inside.
         mixed |= imaging.distance_transform(own) > 0.04 * np.sqrt(own.sum())

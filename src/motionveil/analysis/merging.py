@@ -42,7 +42,7 @@ def _divided(
     host = max(found.values(), key=lambda each: shared_cells(each, lost))
     if host.track not in expected:
         return {}
-    own, theirs = (~np.isin(each.within(host.box), (0, FRINGE)) for each in (expected[host.track], lost))
+    own, theirs = (each.silhouette_in(host.box) for each in (expected[host.track], lost))
     is_theirs = host.silhouette & (imaging.distance_transform(~theirs) < imaging.distance_transform(~own))
     piece, rest = cropped(host.cells * is_theirs, host.box, lost.score), host.silhouette & ~is_theirs
     shares = is_theirs.sum() / max(1, lost.silhouette.sum()), rest.sum() / max(1, own.sum())

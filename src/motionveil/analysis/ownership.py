@@ -12,7 +12,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array, Mask
 from ..networks.dinov2 import OwnerMaps
-from ..scene.scene import FRINGE, Detection, cropped, has_values, united, whole
+from ..scene.scene import FRINGE, Detection, cropped, united, whole
 
 _MODE, _PRIOR = 0.4, 0.3  # squared distances of embeddings: the width of a mode, and the weight of the segmenter
 _LEAST = 0.009  # share of the frame from which DINOv2 can judge somebody
@@ -27,7 +27,7 @@ def reassigned(
     What somebody loses stays in their fringe, so that doubt about its owner means covered. faces: heads, see
     `Head`, that keep their owners. A face goes wholly to one person later, so that an error could show it.
     """
-    masks = {each: has_values(each.within(whole(grid)), range(1, FRINGE)) for each in people}
+    masks = {each: each.silhouette_in(whole(grid)) for each in people}
     costs = {each: cost for each, mask in masks.items() if (cost := misfit(mask, maps)) is not None}
     if len(costs) < 2:
         return [*people]

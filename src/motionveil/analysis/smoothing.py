@@ -20,7 +20,6 @@ from ..scene.scene import (
     Detection,
     Keyframe,
     cropped,
-    has_values,
     intersection,
     shared_cells,
     slices,
@@ -77,13 +76,13 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             continue
         earlier, later = reduce(united, before[::-1]), reduce(united, after)
         box = earlier.box
-        is_theirs = earlier.silhouette & has_values(later.within(box), range(1, FRINGE))
+        is_theirs = earlier.silhouette & later.silhouette_in(box)
         is_free = still.within(box).view(bool) & (person.within(box) > 0)
         for other in (each for each in others if intersection(each.box, box)):
             if other.number:
-                is_theirs = is_theirs & has_values(other.within(box), (0, FRINGE))
+                is_theirs = is_theirs & ~other.silhouette_in(box)
             elif other in pieces:
-                is_free |= has_values(other.within(box), range(1, FRINGE))
+                is_free |= other.silhouette_in(box)
         people[index] = united(person, cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
     return replace(keyframe, detections=tuple(people))
 

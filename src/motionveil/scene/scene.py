@@ -100,6 +100,10 @@ class Detection:
         """A copy that is covered, but not drawn."""
         return replace(self, cells=(self.cells > 0) * np.uint8(FRINGE))
 
+    def silhouette_in(self, box: Box) -> Mask:
+        """(h, w), its silhouette in any box."""
+        return has_values(self.within(box), range(1, FRINGE))
+
     def as_drawn(self) -> Detection:
         """A copy with the parts that its figure has: a lone hand is a hand, whatever the networks call its cells."""
         if not self.is_hand:
