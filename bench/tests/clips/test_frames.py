@@ -85,7 +85,7 @@ def files(work: Path) -> list[Path]:
     return [path for path in (work / "decoded").rglob("*") if path.is_file() and path.suffix != ".lock"]
 
 
-@pytest.mark.parametrize("spare", [0.0, 1.0])
+@pytest.mark.parametrize("spare", [0.0, np.inf])
 def test_every_clip_has_its_own_frames(root: Path, tmp_path: Path, spare: float) -> None:
     """From a file as from memory."""
     store = store_of(root, tmp_path, spare=spare)
@@ -197,7 +197,7 @@ def test_memory_is_limited_where_the_disk_is_full(
     root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     one = 10 * 64 * 64 * 3
-    store = store_of(root, tmp_path, memory=4.5 * one / 2**30, spare=1.0)
+    store = store_of(root, tmp_path, memory=4.5 * one / 2**30, spare=np.inf)
     for start in range(0, 60, 10):
         store.frames(clip((start, start + 10)), "original", SQUARE)
     assert sum(kept.nbytes for kept in store._kept.values()) == 4 * one
@@ -206,6 +206,15 @@ def test_memory_is_limited_where_the_disk_is_full(
     monkeypatch.setattr(module, "get_worker_info", lambda: SimpleNamespace(num_workers=2))
     store.frames(clip((90, 100)), "original", SQUARE)
     assert sum(kept.nbytes for kept in store._kept.values()) == 2 * one
+
+
+@pytest.mark.parametrize(("free", "written"), [(25, True), (1, False)])
+def test_free_space_decides_however_large_the_disk(
+    root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, free: int, written: bool
+) -> None:
+    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(total=2**40, free=free * 2**30))
+    store_of(root, tmp_path).frames(CLIPS[0], "original", SQUARE)
+    assert bool(files(tmp_path)) == written
 
 
 def test_a_folder_that_cannot_be_written(root: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

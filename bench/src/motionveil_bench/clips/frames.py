@@ -66,11 +66,11 @@ class FrameStore:
 
     Args:
         preparation: Provides the sources.
-        spare: Fraction of the disk to keep free. With less, or if nothing can be written, clips are kept in memory.
+        spare: Disk space to keep free, in GiB. With less, or if nothing can be written, clips are kept in memory.
         memory: Limit for that in GiB, shared by loader processes; the least recently used clips are dropped first.
     """
 
-    def __init__(self, preparation: Preparation, *, memory: float = 2.0, spare: float = 0.1) -> None:
+    def __init__(self, preparation: Preparation, *, memory: float = 2.0, spare: float = 2.0) -> None:
         self.preparation = preparation
         self.folder = preparation.cache.with_name("decoded")
         self._limit = int(memory * 2**30)
@@ -191,7 +191,7 @@ class FrameStore:
         if self._writes:
             there = next(folder for folder in (self.folder, *self.folder.absolute().parents) if folder.exists())
             disk = shutil.disk_usage(there)
-            if disk.free <= self._spare * disk.total:
+            if disk.free <= self._spare * 2**30:
                 self._stay_in_memory(f"the disk of {there} has only {disk.free / 2**30:.0f} GiB left")
         return self._writes
 
