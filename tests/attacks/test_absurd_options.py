@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import signal
 import sys
@@ -13,9 +14,11 @@ import click
 import numpy as np
 import pytest
 
-from motionveil import drawing
+from motionveil import OutputError, drawing
+from motionveil._core import atomic_files
 from motionveil.cli import main
 from motionveil.cli.root import root
+from motionveil_bench import files
 
 from ..conftest import textured
 
@@ -24,7 +27,7 @@ NUMBERS = (
     "0x10", "1_0", "٣", "½", "1,", "1,nan", "nan,nan", "inf,1", "1e99,1e99", "0x0", "8x9999999999999999999",
 )  # fmt: skip
 TEXTS = (
-    "abc", "", " ", "%s", "%", "%n%n", "\udcff", "\x1b[31mred", "a\nb", "../../..", "/", "/dev/null", "nul", "~", "*",
+    "abc", "", " ", "%s", "%", "%n%n", "\udcff", "\x1b[31mred", "a\nb", "root/..", "root/", "device", "nul", "~", "*",
     "rect:nan,0,1,1", "rect:0,0,inf,1", "rect:0,0,1,1@nan-", "polygon:0,0,1,1,nan,2", "camera:99999999999999999999",
     "motion_noise:grain=abc", "motion_noise:seed=-1", "motion_noise:seed=3", "motion_noise:frames=1",
     "motion_noise:name=x", "motion_noise:self=1", "motion_noise:transport=9", "motion_noise:grain=nan",
@@ -96,6 +99,7 @@ def call(
     monkeypatch.setenv("MOTIONVEIL_TEMPLATES", str(tmp_path / "mine.safetensors"))
     drawing.write_image(tmp_path / "a.png", textured(64, 96, rng))
     (tmp_path / "root").mkdir()
+    (tmp_path / "device").symlink_to(os.devnull)  # values may become outputs, so none names anything outside
     (tmp_path / "e.toml").write_text('dataset = "kth"\ntasks.action = ["x3d_s"]\n')
 
     def call(*arguments: str) -> tuple[int, str]:
@@ -181,3 +185,19 @@ def test_one_sentence_names_what_is_wrong(
     assert code == 2
     assert len(printed.splitlines()) == 1
     assert words in printed
+
+
+@pytest.mark.parametrize("name", ["obfuscate", "analyse", "people", "template show"])
+def test_outputs_replace_no_device(name: str, call: Callable[..., tuple[int, str]]) -> None:
+    device = Path("device").rename("device.png")
+    code, printed = call(*name.split(), *BASES[name], "-o", str(device))
+    assert (code, printed) == (2, "motionveil: error: device.png is a device or pipe; write to a file instead\n")
+    assert device.is_symlink()
+
+
+@pytest.mark.parametrize("write", [atomic_files.write_file, files.write_file])
+def test_small_files_replace_no_pipe(write: Callable[[Path, bytes], None], tmp_path: Path) -> None:
+    os.mkfifo(tmp_path / "pipe")
+    with pytest.raises(OutputError, match="device or pipe"):
+        write(tmp_path / "pipe", b"text")
+    assert [each.is_fifo() for each in tmp_path.iterdir()] == [True]

@@ -88,6 +88,7 @@ def test_broken_tracks_are_refused(text: str, says: str, run: Run, video: Path, 
 
 
 def test_tracks_are_files(run: Run, video: Path, scene: Scene, tmp_path: Path) -> None:
-    assert "is not a file" in complaint(run("analyse", video, "--tracks", os.devnull, "-o", tmp_path / "a.scene"))
+    os.mkfifo(pipe := tmp_path / "pipe")
+    assert "is not a file" in complaint(run("analyse", video, "--tracks", pipe, "-o", tmp_path / "a.scene"))
     (folder := tmp_path / "a.csv").mkdir()
     assert "is a folder" in complaint(run("export", video.with_suffix(".scene"), "-o", folder, "--overwrite"))

@@ -21,7 +21,10 @@ def replacing(path: Path) -> Iterator[Path]:
     """Yield a temporary path for a file or folder that replaces `path` when the block exits.
 
     On error, it is removed along with any folders created for it, and `path` is left untouched.
+    Raises OutputError for a device, pipe or socket, which renaming would destroy.
     """
+    if path.exists() and not path.is_dir() and (not path.is_file() or path.parent.resolve() == Path("/dev")):
+        raise OutputError(f"{path} is a device or pipe; write to a file instead")
     created = [folder for folder in path.parents if not folder.exists()]
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = hidden_name(path)

@@ -191,9 +191,10 @@ def move_into_place(temporary: Path, path: Path, *, overwrite: bool, private: bo
     readable by its owner only.
 
     Raises:
-        OutputError: If `path` exists and `overwrite` is false.
+        OutputError: If `path` exists and `overwrite` is false, or if it is a device.
         OSError: If renaming fails.
     """
+    check_replaceable(path)
     if path.exists() and not overwrite and not (path.is_dir() and not any(path.iterdir())):
         raise OutputError(f"{path} was created in the meantime: choose another name or pass `overwrite=True`")
     if not private:
@@ -236,6 +237,18 @@ def _flush(path: Path) -> None:
         os.fsync(descriptor)
     finally:
         os.close(descriptor)
+
+
+def check_replaceable(path: Path, *, overwrite: bool = True) -> None:
+    """Raise OutputError for a device, pipe or socket, which renaming would destroy.
+
+    Without `overwrite`, raise it for anything that exists.
+    """
+    # /dev/stdout may be a link to an ordinary file.
+    if path.exists() and not path.is_dir() and (not path.is_file() or path.parent.resolve() == Path("/dev")):
+        raise OutputError(f"{path} is a device or pipe; write to a file instead")
+    if path.exists() and not overwrite:
+        raise OutputError(f"{path} already exists: choose another name or pass `overwrite=True`")
 
 
 def check_folder(folder: Path) -> None:

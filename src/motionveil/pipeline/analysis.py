@@ -10,7 +10,7 @@ from importlib.metadata import version
 from math import ceil
 from pathlib import Path
 
-from .._core.atomic_files import check_folder, locked, move_into_place, remove
+from .._core.atomic_files import check_folder, check_replaceable, locked, move_into_place, remove
 from .._core.errors import InputError, OptionError, OutputError
 from ..analysis.analyser import refine
 from ..analysis.sources import Annotated
@@ -106,8 +106,7 @@ def _check_target(target: Path, source: str | Path | int, *, overwrite: bool) ->
     for each in (target, Path(f"{target}{UNFINISHED}")):
         if each.exists() and (each.is_dir() or (path is not None and path.exists() and each.samefile(path))):
             raise OutputError(f"{each} is a folder, or the input itself; choose another name")
-    if target.exists() and not overwrite:
-        raise OutputError(f"{target} already exists: choose another name or pass `overwrite=True`")
+    check_replaceable(target, overwrite=overwrite)
     check_folder(target.absolute().parent)
 
 

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from .._core.atomic_files import move_into_place, temporary_path
+from .._core.atomic_files import check_replaceable, move_into_place, temporary_path
 from .._core.errors import DependencyError, InputError, OptionError, OutputError
 from .._core.types import Float32Array
 from .frames import scene_frames
@@ -147,8 +147,7 @@ def export_tracks(scene: Scene, target: str | Path, *, overwrite: bool = False) 
         raise OptionError(f"tracks cannot be written as {target.name}; choose one of {', '.join(FORMATS)}")
     if target.is_dir():
         raise OutputError(f"{target} is a folder; choose another name")
-    if target.exists() and not overwrite:
-        raise OutputError(f"{target} already exists: choose another name or pass `overwrite=True`")
+    check_replaceable(target, overwrite=overwrite)
     try:
         with temporary_path(target, folder=True) as folder:
             FORMATS[target.suffix.lower()](scene, folder / target.name)

@@ -25,7 +25,7 @@ from av.video.stream import VideoStream
 from PIL import Image
 from PIL.PngImagePlugin import PngInfo
 
-from .._core.atomic_files import check_folder, move_into_place, remove, temporary_path
+from .._core.atomic_files import check_folder, check_replaceable, move_into_place, remove, temporary_path
 from .._core.concurrency import ordinary_scheduling
 from .._core.errors import InputError, MotionveilError, OptionError, OutputError
 from .._core.types import Clip, Colours, UInt8Array, UInt16Array, VideoInfo
@@ -118,8 +118,7 @@ class Target:
                 if not (own.fullmatch(name) and path.suffix.lower() in IMAGE_SUFFIXES and path.is_file()):
                     raise OutputError(f"the folder {self.path} contains other files ({name}): choose another name")
             exists = bool(names)
-        if exists and not overwrite:
-            raise OutputError(f"{self.path} already exists: choose another name or pass `overwrite=True`")
+        check_replaceable(self.path, overwrite=overwrite or not exists)
         check_folder(self.path.absolute().parent)
 
 
