@@ -14,6 +14,7 @@ from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
 from ..scene.scene import FRINGE, Keyframe, union
 from .cover import cells_of
+from .inpainting import inpainted, inpainted_along_edges
 
 _SIDE = 720  # the largest short side of a plate, in pixels
 _GREY = 115.0  # of frames that are covered completely
@@ -189,32 +190,49 @@ def fill(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
     """
     filled, step = image.copy(), 2 ** int(np.clip(np.log2(min(image.shape[:2]) / 75), 1, 3))
     covered = cv2.resize(hidden.view(np.uint8), image.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT)
-    for box in _boxes(covered, 4 * step):
+    for box in _boxes(covered, 8 * step):
         cv2.copyTo(_filling(image[box], covered[box], plate[box], step), covered[box], filled[box])
     return filled
 
 
-def _boxes(mask: UInt8Array, room: int) -> Iterator[tuple[slice, slice]]:
-    """Yield boxes with room around the groups of columns in which a mask (H, W) is not 0."""
+def _boxes(mask: UInt8Array, tile: int) -> Iterator[tuple[slice, slice]]:
+    """Yield boxes with room around the groups of columns in which a mask (H, W) is not 0.
+
+    They consist of whole tiles. Otherwise all samples would move with the mask, and the fill would flicker.
+    """
+
+    def tiles(first: int, last: int) -> slice:
+        return slice(max(0, first - tile // 2) // tile * tile, ((last + tile // 2) // tile + 1) * tile)
+
     columns = np.flatnonzero(cv2.reduce(mask, 0, cv2.REDUCE_MAX))
-    for group in np.split(columns, 1 + np.flatnonzero(np.diff(columns) > len(mask) // 3)) if len(columns) else ():
-        across = slice(max(0, group[0] - room), group[-1] + 1 + room)
-        yield imaging.box_of(mask[:, across], room)[0], across
+    gap = max(len(mask) // 3, 2 * tile)
+    for group in np.split(columns, 1 + np.flatnonzero(np.diff(columns) > gap)) if len(columns) else ():
+        across = tiles(group[0], group[-1])
+        rows = imaging.box_of(mask[:, across])[0]
+        yield tiles(rows.start, rows.stop), across
+
+
+def _trust(now: UInt8Array, plate: UInt8Array) -> tuple[Float32Array, Float32Array]:
+    """How well a plate (h, w, 4) fits that of this frame, (h, w) from 0 to 1, and what to add to its colours."""
+    is_hidden, known = imaging.dilate(now[..., 3] < 255, 1), ~imaging.dilate(plate[..., 3] < 254, 1)
+    difference = _colours(now) - _colours(plate)
+    rim, largest = imaging.dilate(is_hidden, 2) & ~is_hidden & known, reduce(cv2.max, cv2.split(np.abs(difference)))
+    around = imaging.resize_map(inpainted(cv2.merge([difference, largest])[::2, ::2], rim[::2, ::2], _OTHER), now.shape)
+    trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
+    return np.minimum(trust, imaging.smooth(trust, 1.0)), around[..., :3].clip(-_SAME, _SAME)
 
 
 def _filling(image: UInt8Array, covered: UInt8Array, plate: UInt8Array, step: int) -> UInt8Array:
-    """See `fill`. All but the detail of the plate is computed for squares of `step` pixels."""
-    size = max(1, image.shape[0] // step), max(1, image.shape[1] // step)
-    now, then = imaging.resize_image(image, size).astype(np.float32), imaging.resize_image(plate, size)
-    is_hidden = imaging.dilate(imaging.resize_image(covered * np.uint8(255), size) > 0, 1)
-    known, before = ~imaging.dilate(then[..., 3] < 254, 1), cv2.cvtColor(then, cv2.COLOR_RGBA2RGB).astype(np.float32)
-    difference, rim = now - before, imaging.dilate(is_hidden, 2) & ~is_hidden & known
-    largest = reduce(cv2.max, cv2.split(np.abs(difference)))
-    around = imaging.resize_map(inpainted(cv2.merge([difference, largest])[::2, ::2], rim[::2, ::2], _OTHER), size)
-    trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
-    trust, offset = np.minimum(trust, imaging.smooth(trust, 1.0)), around[..., :3].clip(-_SAME, _SAME)
-    values, shares = cv2.copyTo(before + offset, is_hidden.view(np.uint8), now), cv2.merge([trust] * 3)
-    smooth = inpainted(values, np.maximum(trust, ~is_hidden), _GREY)
+    """See `fill`. Trust is computed for squares of `step` pixels, and inpainting for squares half as wide."""
+    coarse, fine = ([max(1, each // side) for each in covered.shape] for side in (step, step // 2))
+    # Hidden pixels are erased first, as resampling would mix traces of them into their neighbours.
+    visible = cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), 1 - covered)
+    now, then = (imaging.resize_image(each, tuple(fine)) for each in (visible, plate))
+    fit = _trust(*(imaging.resize_image(each, tuple(coarse)) for each in (now, then)))
+    trust, offset = (imaging.resize_map(each, now.shape) for each in fit)
+    is_hidden, shares = now[..., 3] < 255, cv2.merge([trust] * 3)
+    values = cv2.copyTo(_colours(then) + offset, is_hidden.view(np.uint8), _colours(now))
+    smooth = inpainted_along_edges(values, np.maximum(trust, ~is_hidden), _GREY)
     # The plate adds its detail to the smooth fill as far as it is trusted.
     rest = imaging.resize_image(cv2.convertScaleAbs(np.maximum(smooth - shares * (smooth - offset), 0)), image.shape)
     if not trust[is_hidden].any():
@@ -223,18 +241,5 @@ def _filling(image: UInt8Array, covered: UInt8Array, plate: UInt8Array, step: in
     return np.asarray(cv2.add(rest, cv2.multiply(cv2.cvtColor(plate, cv2.COLOR_RGBA2RGB), weights, scale=1 / 255)))
 
 
-def inpainted(values: Float32Array, weights: Float32Array | Mask, default: float) -> Float32Array:
-    """Continue values (h, w, C) smoothly to where their weights (h, w) are below 1 (push-pull: Gortler et al., 1996).
-
-    Nothing comes from pixels of weight 0. If all are, the result is `default`.
-    """
-    shares = weights.astype(np.float32, copy=False)
-    each = cv2.merge([shares] * values.shape[2])
-    if min(shares.shape) <= 2:
-        total = float(shares.sum())
-        around = np.full_like(values, np.tensordot(shares, values, 2) / total if total > 1e-6 else default)
-    else:
-        half = cv2.pyrDown(each)
-        coarse = cv2.pyrDown(values * each) / (half + np.float32(1e-9))
-        around = np.asarray(cv2.resize(inpainted(coarse, (3 * half[..., 0]).clip(0, 1), default), shares.shape[::-1]))
-    return np.asarray(around + each * (values - around), np.float32)
+def _colours(plate: UInt8Array) -> Float32Array:
+    return cv2.cvtColor(plate, cv2.COLOR_RGBA2RGB).astype(np.float32)
