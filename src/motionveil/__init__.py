@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from .networks.features import ViTEncoder
     from .pipeline.analysis import analyse
     from .pipeline.arrays import obfuscate_frames, obfuscate_image
+    from .pipeline.following import follow_objects
     from .pipeline.networks import Networks
     from .pipeline.obfuscation import Options, Result, obfuscate_video
     from .pipeline.runner import Window
@@ -52,6 +53,7 @@ _MODULES = {
     "pipeline.runner": "Window",
     "rendering.areas": "Polygon Rectangle",
     "rendering.selection": "Where",
+    "pipeline.following": "follow_objects",
     "scene.exchange": "export_tracks",
     "scene.storage": "Scene",
     "selective.method": "selective_method",

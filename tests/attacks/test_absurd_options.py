@@ -40,6 +40,7 @@ BASES: dict[str, tuple[str, ...]] = {
     "selective": ("a.png", "-o", "out.png", "--overwrite"),
     "analyse": ("a.png", "-o", "a.scene", "--overwrite"),
     "people": ("a.png", "-o", "people.png", "--overwrite"),
+    "follow": ("a.png", "--point", "5,5", "--segmenter", "root"),
     "export": ("none.scene", "-o", "a.csv", "--overwrite"),
     "audit": ("a.png", "none.png", "-o", "report", "--overwrite"),
     "template add": ("x", "--image", "a.png", "--point", "5,5", "--overwrite", "--short-side", "56"),

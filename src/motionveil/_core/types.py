@@ -103,6 +103,7 @@ class Clip:
             unknown.
         people: For each frame, the people who are hidden; None if they were not looked for.
         plates: For each frame that begins a shot, its background from later frames, see `future_plates`.
+        kept: (T, H, W), 1 on objects that stay visible in front of people, and so are no background.
 
     Raises:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
@@ -116,6 +117,7 @@ class Clip:
     what: tuple[UInt8Array | None, ...] | None = None
     people: tuple[tuple[Silhouette, ...], ...] | None = None
     plates: tuple[UInt8Array | None, ...] | None = None
+    kept: Float32Array | None = None
 
     def __post_init__(self) -> None:
         if len(self.frames.shape) != 4 or self.frames.shape[3] != 3 or self.frames.dtype != np.uint8:

@@ -15,6 +15,7 @@ from ..networks.engine import cache_folder, describe_engine
 from ..networks.weights import WEIGHTS, locate
 from ..pipeline import analysis
 from ..pipeline.arrays import obfuscate_image
+from ..pipeline.following import FOLLOWER, follow_objects
 from ..pipeline.manifest import library_versions
 from ..pipeline.methods import Wanted, where_in
 from ..pipeline.people import sheet_of
@@ -102,6 +103,28 @@ def people(source: str, output: Path | None, **options: Any) -> None:
         for track in scene.tracks.values():
             tell(f"person {track.number}: {track.start:.1f} to {track.end:.1f} s")
         tell(f"{target}  ({f'{len(scene.tracks)} people; shows who they are' if scene.tracks else 'nobody was found'})")
+
+
+@click.command()
+@shared.SOURCE
+@option(
+    "--point",
+    "On an object, in pixels. It is followed from that time on. Repeatable.",
+    "points",
+    type=shared.parsed("X,Y[@TIME]", shared.pick_of),
+    multiple=True,
+    required=True,
+)
+@option("--until", "Stop following at this time.", type=shared.SECONDS)
+@option("-o", "The mask to write. Default: NAME_mask.mp4.", "--output", type=PATH)
+@option("--segmenter", f"A SAM 2 network. Default: {FOLLOWER}.", metavar="NAME")
+@shared.OVERWRITE
+def follow(source: str, output: Path | None, **options: Any) -> None:
+    """Follow a ball, a tool or any other object, and write its mask for: motionveil obfuscate --keep-mask"""
+    target, read = output or shared.beside(source, "_mask.mp4"), shared.source_of(source)
+    with ProgressBar(source_name(read)) as bar:
+        count = follow_objects(read, target, on_progress=bar, **shared.given(options, *options))
+    tell(f"{target}  (frames with an object: {count})")
 
 
 @click.command()

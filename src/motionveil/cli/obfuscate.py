@@ -26,7 +26,7 @@ from ..settings import Settings
 from ..video import Encoding, source_name
 from . import options as shared
 from .bars import BatchBar, ProgressBar
-from .options import NAMES, PATH, SECONDS, Number, Whole, finite, option, parsed
+from .options import NAMES, PATH, Number, Whole, finite, option, parsed
 from .terminal import is_quiet, say, say_failures, tell
 
 _LISTED = 8  # skipped files, or their types, in a message
@@ -59,12 +59,10 @@ def _times(text: str) -> tuple[float | None, float | None]:
 def _person(text: str) -> Pick | int:
     if re.fullmatch("[0-9]{1,9}", text):
         return int(text)
-    place, at, time = text.partition("@")
     try:
-        x, y = (finite(part) for part in place.split(","))
+        return shared.pick_of(text)
     except ValueError:
         raise ValueError(f"invalid person {text!r}; expected a number, or X,Y@SECONDS, such as 312,140@2.5") from None
-    return Pick(x, y, SECONDS.convert(time, None, None) if at else 0.0)
 
 
 @click.command(name="obfuscate")
@@ -98,6 +96,13 @@ def _person(text: str) -> Pick | int:
     multiple=True,
 )
 @option("--mask", "Also hide the white parts of this image or video.", "masks", type=PATH, multiple=True)
+@option(
+    "--keep-mask",
+    "Leave the objects in this mask visible; see: motionveil follow.",
+    "keep_masks",
+    type=PATH,
+    multiple=True,
+)
 @shared.OBJECTS
 @option("--margin", "Around people, as a fraction of the short side.", type=Number(0, 0.5))
 @shared.finding_options
@@ -123,6 +128,8 @@ def command(sources: tuple[str, ...], output: str | None, resume: bool, **given:
         return 0
     if options.scene is not None:
         raise OptionError("a scene belongs to one video; name only that, or omit --scene")
+    if given["keep_masks"]:
+        raise OptionError("a mask of objects belongs to one video; name only that, or omit --keep-mask")
     with BatchBar(len(pairs)) as bar:
         report = partial(bar.pause, partial(_summarise, preview=options.preview))
         folder, settings = (
@@ -164,7 +171,9 @@ def _options(given: Mapping[str, Any]) -> Options:
     filler_options |= {"expressions": False} if given["no_expressions"] else {}
     settings = shared.make(Settings, given, filler=name, filler_options=filler_options)
     with nullcontext() if given["scene"] is None else Scene.open(given["scene"]) as scene:
-        where = where_in(scene, **chosen, **shared.given(given, "areas", "masks", "objects", "only_people"))
+        where = where_in(
+            scene, **chosen, **shared.given(given, "areas", "masks", "keep_masks", "objects", "only_people")
+        )
         encoding, window, workers = (
             shared.make(Encoding, given, overwrite=False),
             shared.window_of(given),
@@ -189,6 +198,7 @@ def _options(given: Mapping[str, Any]) -> Options:
         and not parts >= {*GROUPS["head"]},
         "the scene says that some people stay visible": where.keeps_people
         and not (given["keep"] or given["only_people"]),
+        "a mask that slips can show hands or clothes; watch the result": where.keep_masks,
         "voices identify speakers; omit --audio keep": encoding.audio == "keep",
         "tags may reveal place, time and device; omit --metadata keep": encoding.keeps_tags,
     }

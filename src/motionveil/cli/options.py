@@ -17,6 +17,7 @@ from ..fillers import FILLERS
 from ..networks.engine import ENGINES, PRECISIONS
 from ..networks.features import FEATURE_EXTRACTORS, FeatureExtractor
 from ..pipeline.runner import Window
+from ..rendering.selection import Pick
 from ..selective.templates import OBJECT_FEATURES
 from ..video import CODECS, meaning_of, source_name
 from .groups import option_set
@@ -217,3 +218,13 @@ def beside(source: str, ending: str) -> Path:
     """The default path of an output: the name of the source with this ending, in its folder."""
     path = Path(source)
     return (path.parent if path.exists() else Path()) / f"{Path(source_name(source_of(source))).stem}{ending}"
+
+
+def pick_of(text: str) -> Pick:
+    """Parse X,Y[@TIME]. Raises ValueError."""
+    place, at, time = text.partition("@")
+    try:
+        x, y = (finite(part) for part in place.split(","))
+    except ValueError:
+        raise ValueError(f"invalid point {text!r}; expected X,Y@SECONDS, such as 312,140@2.5") from None
+    return Pick(x, y, SECONDS.convert(time, None, None) if at else 0.0)

@@ -21,6 +21,7 @@ COMMANDS = {
     "studio": ("motionveil.cli.commands:studio", "Do the same, and correct it, on a page in the browser."),
     "analyse": ("motionveil.cli.commands:analyse", "Find the people in a video once, to render it in many ways."),
     "people": ("motionveil.cli.commands:people", "List the people in a video, to hide or keep them by number."),
+    "follow": ("motionveil.cli.commands:follow", "Follow what people hold, to keep it visible."),
     "export": ("motionveil.cli.commands:export", "Write tracks and keypoints as CSV, MOT, COCO or SLEAP."),
     "audit": ("motionveil.cli.commands:audit", "Check whether anybody, any text or any metadata is left."),
     "selective": ("motionveil.cli.selective:command", "Run the method of Ilic et al. (CVPR 2024), for research."),

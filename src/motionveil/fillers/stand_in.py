@@ -52,7 +52,8 @@ class StandIn:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
                 people = sorted(clip.people[index] if clip.people else (), key=_depth)
-                hidden = _on_grid(opacity, grid_of(*opacity.shape) if what is None else what.shape)
+                front = opacity if clip.kept is None else np.maximum(opacity, clip.kept[index])
+                hidden = _on_grid(front, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
                 picture = plate(canvas_of(frame), hidden, flow, clip.plates[index] if clip.plates else None, labels)
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from copy import copy
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 from safetensors import SafetensorError
@@ -18,6 +18,9 @@ from .._core.types import Float32Array, Picture, UInt8Array
 from .boxes import non_maximum_suppression
 from .engine import ModuleSource, load_network
 from .weights import weights_sha256
+
+if TYPE_CHECKING:
+    from .object_follower import ObjectFollower
 
 FILES = ("config.json", "preprocessor_config.json", "model.safetensors")
 _PACKAGES = "a network of the hub needs torch and transformers; install them with: pip install 'motionveil[hub]'"
@@ -127,6 +130,12 @@ class HubSegmenter:
     def __call__(self, frame: UInt8Array, boxes: Float32Array) -> Float32Array:
         """The probabilities (n, h, w) of what is in each of the boxes (n, 4), given as fractions of a frame."""
         return np.asarray(self._network(frame, boxes), np.float32)
+
+
+def load_follower(name: str) -> ObjectFollower:
+    """A SAM 2 network of the hub, for videos. For name and errors, see `HubDetector`."""
+    follower: ObjectFollower = _load("object_follower", "ObjectFollower", folder_of(name, "segmenter", FILES[::2]))
+    return follower
 
 
 def _load(module: str, kind: str, folder: Path, *options: object) -> Any:

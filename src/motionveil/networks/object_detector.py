@@ -103,6 +103,12 @@ def load_model(folder: Path) -> Any:
     return model.float().eval()
 
 
+def sam_pixels(frame: UInt8Array, side: int) -> Tensor:
+    """A frame (H, W, 3) uint8 RGB as the input (1, 3, side, side) of SAM."""
+    pixels = (torch.tensor(frame) / 255 - torch.tensor([0.485, 0.456, 0.406])) / torch.tensor([0.229, 0.224, 0.225])
+    return nn.functional.interpolate(pixels.permute(2, 0, 1)[None], (side, side), mode="bilinear", antialias=True)
+
+
 class PromptedSegmenter:
     """SAM or SAM 2 (Ravi et al., 2024) on single frames, see `HubSegmenter`."""
 
@@ -113,8 +119,7 @@ class PromptedSegmenter:
         self._model = kind.from_pretrained(folder, local_files_only=True, use_safetensors=True).eval()
 
     def __call__(self, frame: UInt8Array, boxes: Float32Array) -> Tensor:
-        pixels = (torch.tensor(frame) / 255 - torch.tensor([0.485, 0.456, 0.406])) / torch.tensor([0.229, 0.224, 0.225])
-        pixels = nn.functional.interpolate(pixels.permute(2, 0, 1)[None], (1024, 1024), mode="bilinear", antialias=True)
+        pixels = sam_pixels(frame, 1024)
         with torch.inference_mode():
             found = self._model(pixels, input_boxes=1024 * torch.tensor(boxes)[None], multimask_output=False)
         return found.pred_masks[0, :, 0].sigmoid()

@@ -113,7 +113,7 @@ class Options:
     def files(self) -> list[Path]:
         """The masks and the scene that are read."""
         scene = [self.scene] if isinstance(self.scene, str | Path) else []
-        return [Path(each) for each in (*(self.where.masks if self.where else ()), *scene)]
+        return [Path(each) for each in (*((*self.where.masks, *self.where.keep_masks) if self.where else ()), *scene)]
 
     def digest(self) -> str | None:
         """The sha256 of all that determines a result, except for the source and the seed; None if that is unknown."""
@@ -224,6 +224,8 @@ def _scene(options: Options, source: str | Path | int, run: Run, stack: ExitStac
     scene = stack.enter_context(Scene.open(scene)) if isinstance(scene, str | Path) else scene
     wanted = Wanted.of(options.where or where_in(scene, hide=options.hide), options.library)
     options.filler_for(wanted.where, scene)  # refuses its options before any slow work
+    if wanted.where.keep_masks and window.frame_rate is not None:
+        raise OptionError("masks of objects are matched frame by frame; omit `frame_rate`")
     if scene is not None:
         check_scene(scene, source, wanted)
     elif wanted.labels and can_reread(source) and run.reader.rereadable:

@@ -48,7 +48,7 @@ def seams_of(scene: Scene, where: Where, window: Window, info: VideoInfo) -> lis
     """Where to divide a video. Nowhere if it is short, or if `where` must be checked against all of it."""
     is_timed = any(each.times != (None, None) for each in (*where.areas, *where.except_areas))
     times = [time for time in scene.keyframe_times() if (window.start or 0) <= time < (window.end or inf)]
-    if is_timed or where.masks or where.keep or not times:
+    if is_timed or where.masks or where.keep_masks or where.keep or not times:
         return []
     if times[-1] >= (info.duration or inf):  # its header is wrong, so that seeking is unreliable
         return []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
 import cv2
@@ -27,7 +27,7 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.motion import grown
-from ..scene.scene import HEAD, PERSON, Detection, has_values, slices
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, whole
 
 _COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
@@ -72,6 +72,24 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
             stroke(leg, 0.18 * reach_of(person.keypoints))
         for finger in FINGERS if hand[0, 2] >= _COVERED else ():
             stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
+
+
+def protected(views: Sequence[Detection], objects: Mask, margin: float) -> Mask:
+    """The cells that stay covered whatever a mask of objects (rows, columns) says. It may have slipped.
+
+    These are heads, things, and all of somebody who is mostly in the mask, or whose parts are unknown.
+    """
+    grid = objects.shape[0], objects.shape[1]
+
+    def is_at_risk(person: Detection) -> bool:
+        body = person.silhouette_in(whole(grid))
+        return bool(person.number and 2 * (body & objects).sum() >= body.sum())
+
+    wholly = (each for each in views if each.label != PERSON or is_at_risk(each))
+    cells = cells_of(views, grid, HEAD, margin) | cells_of(wholly, grid, range(1, FRINGE + 1), margin)
+    for head in (Head(*each.head.tolist()) for each in views if each.head is not None):
+        cv2.circle(cells.view(np.uint8), (round(head.x), round(head.y)), round(1.4 * head.radius), 1, cv2.FILLED)
+    return cells
 
 
 def _dilated(mask: Mask, radius: float) -> Mask:

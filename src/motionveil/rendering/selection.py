@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import chain, dropwhile
 from pathlib import Path
 from typing import NamedTuple
@@ -22,7 +22,7 @@ from ..scene.scene import AREA, FRINGE, HEAD, MANUAL, OBJECT, PERSON, SIGNS, Det
 from ..scene.storage import Scene
 from .areas import Shape
 from .background import future_plates
-from .cover import at_full_size, cells_of, cover_landmarks
+from .cover import at_full_size, cells_of, cover_landmarks, protected
 from .mask_video import MaskVideo
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
@@ -34,11 +34,20 @@ _TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by w
 
 
 class Pick(NamedTuple):
-    """A person, by a point (x, y) in pixels of the frame as it is read, at a time in seconds."""
+    """A person or an object, by a point (x, y) in pixels of the frame as it is read, at a time in seconds."""
 
     x: float
     y: float
     time: float = 0.0
+
+    def is_due(self, time: float) -> bool:
+        """Whether a frame at this time is that of the point, or a later one."""
+        return self.time <= time + _TOLERANCE
+
+    def check_inside(self, size: tuple[int, ...]) -> None:
+        """Raise OptionError unless it is in a frame of (height, width)."""
+        if not (0 <= self.x < size[1] and 0 <= self.y < size[0]):
+            raise OptionError(f"the point {self.x:g},{self.y:g} is outside the {size[1]}x{size[0]} frame")
 
 
 @dataclass(frozen=True)
@@ -47,6 +56,8 @@ class Where:
 
     Attributes:
         hide: Names of templates and groups; may be empty.
+        keep_masks: Masks of objects that stay visible in front of people, see `follow_objects`. They never uncover a
+            head that was found, most of a person, or anything else that is hidden.
         areas: Shapes to hide as well.
         masks: Masks to hide as well, read by `MaskVideo`.
         objects: Objects to hide as well, by names that `Settings.detector` knows, such as ``("car", "tv")``.
@@ -78,6 +89,7 @@ class Where:
     keep_people: tuple[int, ...] = ()
     only_people: tuple[int, ...] = ()
     strength: float = 1.0
+    keep_masks: tuple[str | Path, ...] = ()
 
     def __post_init__(self) -> None:
         if isinstance(self.objects, str):
@@ -135,8 +147,12 @@ class Selection:
 
     def covered(self, clips: Iterable[Clip]) -> Iterator[Clip]:
         """Set `opacity`, `what`, `people` and `plates` of clips. Those without flow get that of the scene."""
-        where, masks = self.where, (MaskVideo(path, skip=self.skip, whole=self.whole) for path in self.where.masks)
-        groups: list[Sequence[Region]] = [[*filter(None, [self.saliency]), *where.areas, *masks], where.except_areas]
+        where, read = self.where, partial(MaskVideo, skip=self.skip, whole=self.whole)
+        groups: list[Sequence[Region]] = [
+            [*filter(None, [self.saliency]), *where.areas, *map(read, where.masks)],
+            where.except_areas,
+            [*map(read, where.keep_masks)],
+        ]
         own, *copies = fork(clips, 1 + (self.live is not None) + sum(map(len, groups)))
         recent, plates = dict[int, Track](), self._plates()
         frames = [] if self.live is None else [scene_frames(self.live(copies.pop(), recent))]
@@ -146,11 +162,13 @@ class Selection:
             if index == 0 and self.scene is not None:
                 frames.append(scene_frames(self.scene.keyframes(float(clip.pts[0]))))
                 choice.pick_before(float(clip.pts[0]), self.scene, clip.frames.shape[1:3])
-            hidden, spared = ([next(stream) for stream in group] for group in streams)
+            hidden, spared, objects = ([next(stream) for stream in group] for group in streams)
             if frames:
                 found = [_merged([_frame_at(each, float(time)) for each in frames]) for time in clip.pts]
                 clip, kept = self._with_subjects(clip, found, choice)
                 spared += kept
+                if objects:
+                    clip = self._with_objects(clip, found, reduce(np.maximum, objects) > 0.5)
             yield replace(self._combined(clip, hidden, spared), plates=tuple(map(plates, clip.flow_to_previous or ())))
         for stream in chain(*streams):  # they check their times and lengths at the end
             next(stream, None)
@@ -184,6 +202,16 @@ class Selection:
         flows = clip.flow_to_previous or tuple(frame.flow for frame in frames)
         clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
         return clip, [1 - full([~mask for mask in kept])] if self.where.keeps_people else []
+
+    def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask) -> Clip:
+        """Uncover the objects (T, H, W) of `Where.keep_masks`."""
+        assert clip.opacity is not None
+        kept, labels = objects.astype(np.float32), (PERSON, *self.labels, AREA, MANUAL)
+        for mask, frame in zip(kept, frames, strict=True):
+            views = [each for each in _views(frame.subjects) if each.label in labels]
+            cells = protected(views, imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid))
+            mask[at_full_size(cells, mask.shape) > 0] = 0
+        return replace(clip, opacity=clip.opacity * (1 - kept), kept=kept)
 
     def _cells(
         self, frame: SceneFrame, choice: _Choice, size: tuple[int, int]
@@ -262,7 +290,7 @@ class _Choice:
 
     def split(self, frame: SceneFrame, size: tuple[int, ...]) -> tuple[list[Subject], list[Subject]]:
         """The subjects of a frame of (height, width) that are hidden, and the people who are kept."""
-        for pick in (pick for pick in self._where.keep if pick.time <= frame.time + _TOLERANCE):
+        for pick in (pick for pick in self._where.keep if pick.is_due(frame.time)):
             self._picked[pick] = self._picked.get(pick) or subject_at(pick, frame, size)
         kept = {*self._where.keep_people, *(each.views[0].number for each in self._picked.values())}
         hidden, shown = list[Subject](), list[Subject]()
@@ -299,8 +327,7 @@ def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, ...]) -> Subject:
         raise OptionError(
             f"{pick.time:g} s is before the start of the processed part at {frame.time:g} s; choose a time within it"
         )
-    if not (0 <= pick.x < size[1] and 0 <= pick.y < size[0]):
-        raise OptionError(f"the point {pick.x:g},{pick.y:g} is outside the {size[1]}x{size[0]} frame")
+    pick.check_inside(size)
     column, row = int(pick.x * frame.grid[1] / size[1]), int(pick.y * frame.grid[0] / size[0])
     cells = {each: int(each.views[0].within((column, row, column + 1, row + 1))[0, 0]) for each in frame.subjects}
     found = sorted((each for each in cells if cells[each]), key=lambda each: cells[each] == FRINGE)
