@@ -135,15 +135,12 @@ class YuvConverter:
         if isinstance(frame, Planar):
             weights = _WEIGHTS[self._matrix or default_matrix(frame.shape[0])]
             if (self._pixel_format, self._range, weights) == ("yuv420p", "limited", frame.weights):
-                return av.VideoFrame.from_numpy_buffer(frame.data, format="yuv420p")
+                return av.VideoFrame.from_numpy_buffer(_padded(frame.data), format="yuv420p")
             frame = np.asarray(frame)
         if frame.dtype != np.uint8:
             picture = av.VideoFrame.from_ndarray(frame, format="gbrp16le")
-        elif self._pixel_format == "pal8":
-            picture = av.VideoFrame.from_ndarray(frame, format="rgb24")
         else:
-            # The filter copies while it converts, so that the picture may share the array's memory.
-            picture = av.VideoFrame.from_numpy_buffer(np.ascontiguousarray(frame, np.uint8), format="rgb24")
+            picture = av.VideoFrame.from_numpy_buffer(_padded(np.asarray(frame, np.uint8)), format="rgb24")
         if self._graph is None:
             self._graph = self._build(picture)
         self._graph.vpush(picture)
@@ -356,3 +353,10 @@ def cover(deep: UInt16Array, filling: UInt8Array, opacity: Float32Array, colours
         box = imaging.box_of(alpha > 0)
         share = alpha[box][..., None]
         frame[box] = np.rint(frame[box] * (1 - share) + to_deep(fill[box], colours) * share).astype(np.uint16)
+
+
+def _padded(pixels: UInt8Array) -> UInt8Array:
+    """A copy with spare memory behind it. FFmpeg's vector code reads beyond the last pixel, which could crash."""
+    copy = np.zeros(pixels.size + 1024, np.uint8)[: pixels.size].reshape(pixels.shape)
+    copy[:] = pixels
+    return copy
