@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from motionveil.rendering.background import CleanPlate, future_plates
+from motionveil.rendering.background import CleanPlate, fill, future_plates
 from motionveil.scene.scene import Detection, Keyframe
 
 from ..conftest import clips_of
@@ -64,3 +64,12 @@ def test_a_glimpse_of_somebody_does_not_become_background() -> None:
         cover = hidden & (index != 20)
         filled = plate(frame, cover, still[0] if index else None, future, cover.view(np.uint8))
         assert index == 20 or filled.max() < 105
+
+
+@pytest.mark.parametrize("slope", [0.0, 0.5, -1.0])
+def test_the_edge_between_wall_and_floor_goes_on_behind_somebody(slope: float) -> None:
+    rows, columns = np.mgrid[-180:180, -180:180]
+    below, hidden = rows - slope * columns, (np.abs(columns) < 20) & (np.abs(rows) < 100)
+    room = np.repeat(np.where(below > 0, 30, 220).astype(np.uint8)[..., None], 3, 2)
+    filled = fill(room * ~hidden[..., None], hidden, np.zeros((360, 360, 4), np.uint8))
+    assert np.abs(filled.astype(int) - room)[hidden & (np.abs(below) > 6) & (np.abs(below) < 30)].mean() < 10

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from .._core.atomic_files import sweep
 from .._core.concurrency import interrupts
-from .._core.errors import MotionveilError
+from .._core.errors import MotionveilError, OptionError
 from .._core.worker_process import WorkerDiedError
 from .._core.workers import Pool
 from ..pipeline.obfuscation import Options, Result, obfuscate_with
@@ -72,6 +72,8 @@ def run_batch(
         ```
     """
     given = Options(**options | {"record": True})
+    if given.where and given.where.keep_masks and len(pairs) > 1:
+        raise OptionError("a mask of objects belongs to one video; name only that, or omit `keep_masks`")
     attempt = _Attempt(replace(given, workers=None, library=given.library or default_library()))
     with Ledger(None if folder is None else Path(folder)) as ledger:
         batch = _Batch(pairs, given, ledger, resume, on_result, on_progress)

@@ -128,8 +128,6 @@ def command(sources: tuple[str, ...], output: str | None, resume: bool, **given:
         return 0
     if options.scene is not None:
         raise OptionError("a scene belongs to one video; name only that, or omit --scene")
-    if given["keep_masks"]:
-        raise OptionError("a mask of objects belongs to one video; name only that, or omit --keep-mask")
     with BatchBar(len(pairs)) as bar:
         report = partial(bar.pause, partial(_summarise, preview=options.preview))
         folder, settings = (

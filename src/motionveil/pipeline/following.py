@@ -64,7 +64,7 @@ def follow_objects(
         follow, waiting = load_follower(segmenter).begin(), [*points]
         for clip in run.reader:
             for frame, time in zip(clip.frames, clip.pts, strict=True):
-                due = [each for each in waiting if each.is_due(float(time))]
+                due = [each for each in waiting if each.is_due(float(time)) and time < until]
                 waiting, mask = [each for each in waiting if each not in due], np.zeros((1, *size, 3), np.uint8)
                 if len(waiting) < len(points) and time < until:
                     logits = follow(np.asarray(frame), [(each.x / size[1], each.y / size[0]) for each in due])
@@ -73,5 +73,5 @@ def follow_objects(
                 count += bool(mask.any())
                 run.advance(1)
         if waiting:
-            raise OptionError(f"the video ends before {waiting[0].time:g} s; choose a time within it")
+            raise OptionError(f"there is no frame to follow from {waiting[0].time:g} s; choose an earlier time")
     return count

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from math import ceil
 from typing import Any
 
 import numpy as np
@@ -95,12 +94,13 @@ def build_obfuscator(
     scene: Scene | None = None,
     networks: Networks | None = None,
     info: VideoInfo | None = None,
+    skip: int = 0,
     is_whole: bool = True,
     reread: Callable[[], Iterator[Clip]] | None = None,
 ) -> Compositor:
     """Build the method. What a scene lacks is found by networks as the frames come, about a second ahead.
 
-    info: properties of the source. is_whole, reread: see `Selection`.
+    info: properties of the source. skip, is_whole, reread: see `Selection`.
 
     Raises:
         MotionveilError: If a network cannot be used, or people are chosen by numbers that the scene does not have.
@@ -125,7 +125,7 @@ def build_obfuscator(
         margin=0.0 if on_ground else settings.margin,
         on_ground=on_ground,
         reread=reread if isinstance(filler, StandIn) else None,
-        skip=0 if info is None else ceil(info.start * info.frame_rate),
+        skip=skip,
         whole=is_whole,
     )
     has_flow = bool(wanted.labels) and isinstance(filler, StandIn | SolidColour)

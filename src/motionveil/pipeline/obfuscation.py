@@ -8,6 +8,8 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.metadata import version
+from itertools import takewhile
+from math import ceil
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +21,7 @@ from .._core.errors import OptionError
 from .._core.types import Filler, VideoInfo
 from .._core.workers import Workers, connected
 from ..rendering.compositor import Compositor, Explained, Obfuscator
+from ..rendering.mask_video import MaskVideo
 from ..rendering.selection import Where
 from ..scene.scene import Doubt
 from ..scene.storage import Scene
@@ -224,6 +227,8 @@ def _scene(options: Options, source: str | Path | int, run: Run, stack: ExitStac
     scene = stack.enter_context(Scene.open(scene)) if isinstance(scene, str | Path) else scene
     wanted = Wanted.of(options.where or where_in(scene, hide=options.hide), options.library)
     options.filler_for(wanted.where, scene)  # refuses its options before any slow work
+    for path in (*wanted.where.masks, *wanted.where.keep_masks):
+        MaskVideo(path)  # likewise
     if wanted.where.keep_masks and window.frame_rate is not None:
         raise OptionError("masks of objects are matched frame by frame; omit `frame_rate`")
     if scene is not None:
@@ -246,9 +251,19 @@ def _method(
         scene=scene,
         networks=options.loaded,
         info=info,
+        skip=_frames_before(source, options.window, info) if wanted.where.masks or wanted.where.keep_masks else 0,
         is_whole=options.window.end is None,
         reread=lambda: iter(stack.enter_context(options.window.open(source, planar=True))),
     )
+
+
+def _frames_before(source: str | Path | int, window: Window, info: VideoInfo) -> int:
+    """The number of frames before a window. They are counted where possible, as a frame rate can vary."""
+    if not (window.start and can_reread(source)):
+        return ceil(info.start * info.frame_rate)
+    with window.open(source) as part, replace(window, start=None).open(source, planar=True) as whole:
+        first = next(iter(part)).pts[0]
+        return sum(1 for _ in takewhile(first.__gt__, (time for clip in whole for time in clip.pts)))
 
 
 def _write(run: Run, method: Obfuscator, writer: VideoWriter, preview: Preview | None) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 import cv2
@@ -10,6 +10,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
+from ..scene.frames import Subject
 from ..scene.keypoints import (
     ANKLE,
     ELBOW,
@@ -74,21 +75,20 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
             stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
 
 
-def protected(views: Sequence[Detection], objects: Mask, margin: float) -> Mask:
-    """The cells that stay covered whatever a mask of objects (rows, columns) says. It may have slipped.
+def protected(people: Iterable[Subject], objects: Mask, margin: float) -> Mask:
+    """The cells of people that stay covered whatever a mask of objects (rows, columns) says. It may have slipped.
 
-    These are heads, things, and all of somebody who is mostly in the mask, or whose parts are unknown.
+    These are heads, the fringe of those whose head is unknown, and all of somebody who is mostly in the mask.
     """
-    grid = objects.shape[0], objects.shape[1]
-
-    def is_at_risk(person: Detection) -> bool:
-        body = person.silhouette_in(whole(grid))
-        return bool(person.number and 2 * (body & objects).sum() >= body.sum())
-
-    wholly = (each for each in views if each.label != PERSON or is_at_risk(each))
-    cells = cells_of(views, grid, HEAD, margin) | cells_of(wholly, grid, range(1, FRINGE + 1), margin)
-    for head in (Head(*each.head.tolist()) for each in views if each.head is not None):
-        cv2.circle(cells.view(np.uint8), (round(head.x), round(head.y)), round(1.4 * head.radius), 1, cv2.FILLED)
+    grid, cells = (objects.shape[0], objects.shape[1]), np.zeros_like(objects)
+    for person in people:
+        for view in person.views:
+            body, parts = view.silhouette_in(whole(grid)), (*HEAD, FRINGE) if view.head is None else HEAD
+            is_taken = 2 * (body & objects).sum() >= body.sum()
+            cells |= cells_of([view], grid, range(1, FRINGE + 1) if is_taken else parts, margin)
+        if heads := [Head(*view.head.tolist()) for view in person.views if view.head is not None]:
+            start, end = ((round(each.x), round(each.y)) for each in (heads[0], heads[-1]))
+            cv2.line(cells.view(np.uint8), start, end, 1, min(9_999, int(2.8 * max(each.radius for each in heads)) + 3))
     return cells
 
 

@@ -59,6 +59,8 @@ class MaskVideo:
                         "the video; give a mask with one frame per video frame, or a single image"
                     )
                 count += len(found)
+                if found[0].shape == (height + height % 2, width + width % 2):  # encoders pad odd sizes
+                    found = [mask[:height, :width] for mask in found]
                 yield np.stack([imaging.resize_map(mask, (height, width)) for mask in found])
             if self.whole and not self._is_picture and next(masks, None) is not None:
                 raise OptionError(

@@ -94,6 +94,10 @@ class Where:
     def __post_init__(self) -> None:
         if isinstance(self.objects, str):
             raise OptionError(f"objects are a tuple of names, such as ({self.objects!r},)")
+        for name in ("masks", "keep_masks"):
+            if isinstance(paths := getattr(self, name), str | Path):
+                raise OptionError(f"{name} are a tuple of files, such as ({str(paths)!r},)")
+            object.__setattr__(self, name, tuple(map(Path, paths)))  # manifests omit the folders of paths
         if not (self.hide or self.areas or self.masks or self.objects or self.whole_frame):
             raise OptionError("nothing would be hidden; give `hide`, `areas`, `masks`, `objects` or `whole_frame`")
         if self.whole_frame and self.inverse:
@@ -206,10 +210,12 @@ class Selection:
     def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask) -> Clip:
         """Uncover the objects (T, H, W) of `Where.keep_masks`."""
         assert clip.opacity is not None
-        kept, labels = objects.astype(np.float32), (PERSON, *self.labels, AREA, MANUAL)
+        kept = objects.astype(np.float32)
         for mask, frame in zip(kept, frames, strict=True):
-            views = [each for each in _views(frame.subjects) if each.label in labels]
-            cells = protected(views, imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid))
+            people = (each for each in frame.subjects if each.views[0].label == PERSON)
+            cells = protected(people, imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid))
+            for _, thing in self._things(frame.subjects, frame.grid):
+                cells |= thing
             mask[at_full_size(cells, mask.shape) > 0] = 0
         return replace(clip, opacity=clip.opacity * (1 - kept), kept=kept)
 
@@ -234,14 +240,19 @@ class Selection:
         for each in silhouettes:
             cover_landmarks(covered, each)
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
-        for thing in (each for each in hidden if each.views[0].label in (*self.labels, AREA, MANUAL)):
-            label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, margin / 2)
-            cells[slices(grown(thing.box, 0, grid) or (0, 0, 0, 0))] |= label == AREA
+        for label, cells in self._things(hidden, grid):
             what[cells & (what == 0)] = (
                 Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
             )
             covered, kept = covered | cells, kept & ~cells
         return covered, kept, what, tuple(each for each in silhouettes if each.number)
+
+    def _things(self, subjects: Iterable[Subject], grid: tuple[int, int]) -> Iterator[tuple[str, Mask]]:
+        """The label and the cells of each thing that is hidden."""
+        for thing in (each for each in subjects if each.views[0].label in (*self.labels, AREA, MANUAL)):
+            label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, self.margin * min(grid) / 2)
+            cells[slices(grown(thing.box, 0, grid) or (0, 0, 0, 0))] |= label == AREA
+            yield label, cells
 
     def _combined(self, clip: Clip, hidden: Sequence[Float32Array], spared: Sequence[Float32Array]) -> Clip:
         """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
