@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from .pipeline.obfuscation import Options, Result, obfuscate_video
     from .pipeline.runner import Window
     from .rendering.areas import Polygon, Rectangle
-    from .rendering.selection import Where
+    from .rendering.selection import Pick, Where
     from .scene.exchange import export_tracks
     from .scene.storage import Scene
     from .selective.method import selective_method
@@ -52,7 +52,7 @@ _MODULES = {
     "pipeline.obfuscation": "Options Result obfuscate_video",
     "pipeline.runner": "Window",
     "rendering.areas": "Polygon Rectangle",
-    "rendering.selection": "Where",
+    "rendering.selection": "Pick Where",
     "pipeline.following": "follow_objects",
     "scene.exchange": "export_tracks",
     "scene.storage": "Scene",

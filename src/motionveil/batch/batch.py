@@ -73,7 +73,7 @@ def run_batch(
     """
     given = Options(**options | {"record": True})
     if given.where and given.where.keep_masks and len(pairs) > 1:
-        raise OptionError("a mask of objects belongs to one video; name only that, or omit `keep_masks`")
+        raise OptionError("a mask of objects belongs to one video; name only that, or omit the mask")
     attempt = _Attempt(replace(given, workers=None, library=given.library or default_library()))
     with Ledger(None if folder is None else Path(folder)) as ledger:
         batch = _Batch(pairs, given, ledger, resume, on_result, on_progress)

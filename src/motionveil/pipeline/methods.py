@@ -116,7 +116,7 @@ def build_obfuscator(
         live = replace(analyser, wraps=info is not None and info.is_spherical).live
     on_ground = getattr(filler, "draws_ground", False)
     if where.keep_masks and (on_ground or where.inverse or not wanted.parts):
-        raise OptionError("objects can be kept only if people are hidden and the background is not; omit `keep_masks`")
+        raise OptionError("objects can be kept only if people are hidden and the background is not; omit the mask")
     selection = Selection(
         where,
         scene,

@@ -34,7 +34,13 @@ _TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by w
 
 
 class Pick(NamedTuple):
-    """A person or an object, by a point (x, y) in pixels of the frame as it is read, at a time in seconds."""
+    """A person or an object, by a point (x, y) in pixels of the frame as it is read, at a time in seconds.
+
+    Example:
+        ```
+        Where(keep=(Pick(312, 140, time=2.5),))
+        ```
+    """
 
     x: float
     y: float
