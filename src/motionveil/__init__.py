@@ -22,12 +22,11 @@ if TYPE_CHECKING:
     from .networks.features import ViTEncoder
     from .pipeline.analysis import analyse
     from .pipeline.arrays import obfuscate_frames, obfuscate_image
-    from .pipeline.following import follow_objects
     from .pipeline.networks import Networks
     from .pipeline.obfuscation import Options, Result, obfuscate_video
     from .pipeline.runner import Window
     from .rendering.areas import Polygon, Rectangle
-    from .rendering.selection import Pick, Where
+    from .rendering.selection import Where
     from .scene.exchange import export_tracks
     from .scene.storage import Scene
     from .selective.method import selective_method
@@ -52,8 +51,7 @@ _MODULES = {
     "pipeline.obfuscation": "Options Result obfuscate_video",
     "pipeline.runner": "Window",
     "rendering.areas": "Polygon Rectangle",
-    "rendering.selection": "Pick Where",
-    "pipeline.following": "follow_objects",
+    "rendering.selection": "Where",
     "scene.exchange": "export_tracks",
     "scene.storage": "Scene",
     "selective.method": "selective_method",

@@ -14,14 +14,12 @@ from motionveil import (
     Clip,
     Encoding,
     OptionError,
-    Pick,
     Rectangle,
     VideoWriter,
     WeightsError,
     Where,
     Window,
     drawing,
-    follow_objects,
     obfuscate_video,
     open_source,
     run_batch,
@@ -29,8 +27,9 @@ from motionveil import (
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.analysis.sources import TORSO
 from motionveil.networks.hub_detector import FILES, folder_of
-from motionveil.pipeline.following import FOLLOWER
+from motionveil.pipeline.following import FOLLOWER, follow_objects
 from motionveil.rendering.cover import protected
+from motionveil.rendering.selection import Pick
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, Detection
 
