@@ -50,7 +50,7 @@ def follow_objects(
         ```
     """
     if not points or not all(0 <= each.time < until for each in points):
-        raise OptionError("give a point on each object, at a time from 0 seconds and before `until`")
+        raise OptionError("give a point on each object, at a time from 0 seconds and before following ends")
     if not can_reread(source):
         raise OptionError(f"{source_name(source)} can be read only once, so a mask is of no use; record it first")
     check_target(target, [source], overwrite)
