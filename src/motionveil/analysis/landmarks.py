@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
-from itertools import islice, product
+from itertools import chain, islice, product
 
 import cv2
 import numpy as np
@@ -44,6 +44,7 @@ _FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get lan
 _LARGE_HEAD = 0.03  # share of the frame from which a head gets a close look
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
+_ALIGNED = 0.15  # see `Square.distance`: a square this near to the proposed one is good enough
 _FADED = 0.7  # contrast that neighbours lose; the rest shows an arm that was wrongly given to them
 _CLEAR, _LARGE, _LEGS = 0.7, 0.4, 0.15  # least score, relative length and share of legs of somebody in plain view
 _TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
@@ -223,15 +224,23 @@ class Finder:
         self, person: Detection, head: Float32Array, others: Sequence[Detection]
     ) -> Iterator[tuple[Float32Array, Detection, float]]:
         """Yield joints (35, 4) that lie on somebody, and the results of `_refined`. head: its cells (n, 2)."""
-        squares, has_tried = _body_squares(person, head, self.grid), False
         with_limbs = reduce(united, (each for each in others if may_be_limb(each, person)), person)
         finder = self._focused_on(person, others)
-        while squares:
-            joints, confidence, _ = pose = finder.pose(square := squares.pop(0))
-            if confidence > 0.5 and self._share_on(joints[:33][joints[:33, 3] >= VISIBLE], with_limbs) >= _FITTING:
-                yield joints, *self._refined(person, others, pose, square)
-            if confidence > 0.5 and not squares and not has_tried:
-                squares, has_tried = [proposed_square(joints)], True
+        for guess in _body_squares(person, head, self.grid):
+            for pose, square in finder._looks(guess):
+                if self._share_on(pose.joints[:33][pose.joints[:33, 3] >= VISIBLE], with_limbs) >= _FITTING:
+                    yield pose.joints, *self._refined(person, others, pose, square)
+
+    def _looks(self, square: Square, retries: int = 2) -> Iterator[tuple[Pose, Square]]:
+        """Yield the poses in a square and in those that the network proposes instead, the most accurate first.
+
+        It was trained on squares that are aligned with the spine, and misplaces limbs in others.
+        """
+        if (pose := self.pose(square)).confidence > 0.5:
+            proposed = proposed_square(pose.joints)
+            more = self._looks(proposed, retries - 1) if retries else ()
+            is_aligned = proposed.distance(square) < _ALIGNED
+            yield from chain([(pose, square)], more) if is_aligned else chain(more, [(pose, square)])
 
     def _focused_on(self, person: Detection, others: Sequence[Detection]) -> Finder:
         """The finder for an image in which somebody's neighbours are faint. The pose network expects one person."""

@@ -26,6 +26,11 @@ class Square(NamedTuple):
         turn = np.array([[across, -down], [down, across]])
         return np.column_stack([turn, self.centre - turn.sum(1) * (size - 1) / 2]).astype(np.float32)
 
+    def distance(self, other: Square) -> float:
+        """How far its corners are from those of another square at most, relative to its side."""
+        turned = self.side * np.exp(1j * self.angle) - other.side * np.exp(1j * other.angle)
+        return float(np.linalg.norm(self.centre - other.centre) + abs(turned) / np.sqrt(2)) / self.side
+
 
 class Pose(NamedTuple):
     """A body.
@@ -47,8 +52,9 @@ class LandmarkEstimator:
 
     def pose(self, image: UInt8Array, square: Square) -> Pose:
         """The body whose hips are in the middle of the square."""
-        raw, confidence, silhouette = self._pose(_crop(image, square, 256))
-        raw = raw.reshape(-1, 5)[:35]
+        raw, confidence, silhouette, heatmaps = self._pose(_crop(image, square, 256))
+        raw = raw.reshape(-1, 5)[:35].copy()
+        raw[:33, :2] = 4 * _on_peaks(raw[:33, :2] / 4, heatmaps[0])
         joints = np.column_stack([_placed(raw, square, 256), _sigmoid(raw[:, 3])])
         return Pose(joints, confidence.item(), _sigmoid(silhouette[0, ..., 0]))
 
@@ -94,7 +100,7 @@ class LandmarkEstimator:
 
     @cached_property
     def _pose(self) -> InferenceNetwork:
-        outputs = "Identity", "Identity_1", "Identity_2"
+        outputs = "Identity", "Identity_1", "Identity_2", "Identity_3"
         return load_network(FileSource(ASSETS / "pose_landmark_full.tflite", outputs))
 
     @cached_property
@@ -117,6 +123,16 @@ class LandmarkEstimator:
 def _crop(image: UInt8Array, square: Square, size: int) -> Float32Array:
     crop = cv2.warpAffine(image, square.matrix(size), (size, size), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
     return crop[None].astype(np.float32) / np.float32(255)
+
+
+def _on_peaks(points: Float32Array, heatmaps: Float32Array) -> Float32Array:
+    """Move regressed points (n, 2) to the centroids of clear peaks nearby in logits (h, w, n), as MediaPipe does."""
+    cells = np.floor(points).astype(int)[:, None] + np.mgrid[-3:4, -3:4].reshape(2, -1).T
+    inside = cells.clip(0, np.subtract(heatmaps.shape[1::-1], 1))
+    weights = _sigmoid(heatmaps[inside[..., 1], inside[..., 0], np.arange(len(points))[:, None]])[..., None]
+    weights *= (cells == inside).all(2, keepdims=True)
+    centroids = (weights * cells).sum(1) / (weights.sum(1) + 1e-6)
+    return np.asarray(np.where(weights.max(1) >= 0.5, centroids, points), np.float32)
 
 
 def _sigmoid(logits: Float32Array) -> Float32Array:
