@@ -138,6 +138,19 @@ def test_a_mask_belongs_to_one_video(video: Path, tmp_path: Path) -> None:
         run_batch([(video, tmp_path / name) for name in ("a.mp4", "b.mp4")], where=Where(keep_masks=(video,)))
 
 
+@pytest.mark.parametrize(
+    ("size", "more", "message"),
+    [((120, 160), {}, "does not fit"), ((60, 120), {"inverse": True}, "only if people are hidden")],
+)
+def test_a_useless_mask_is_refused_before_the_analysis(
+    video: Path, tmp_path: Path, size: tuple[int, int], more: dict[str, Any], message: str
+) -> None:
+    drawing.write_image(mask := tmp_path / "mask.png", np.zeros((*size, 3), np.uint8))
+    no_networks: Any = SimpleNamespace()
+    with pytest.raises(OptionError, match=message):
+        obfuscate_video(video, tmp_path / "out.mp4", where=Where(keep_masks=(mask,), **more), networks=no_networks)
+
+
 @pytest.mark.slow
 @pytest.mark.weights
 def test_sam_follows_the_ball(video: Path, tmp_path: Path) -> None:

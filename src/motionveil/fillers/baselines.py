@@ -1,6 +1,7 @@
 """Fillers without a memory: a colour, inpainting, blur, pixelation."""
 
 import re
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from math import ceil
@@ -18,7 +19,7 @@ _COLOURS = {"black": "#000000", "grey": "#737373", "white": "#ffffff"}
 _REFERENCE_SIDE = 224  # the short side for which blur and cells are given, as in the paper; they scale with the frame
 
 
-class _PerFrame:
+class _PerFrame(ABC):
     independent = False
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
@@ -26,8 +27,9 @@ class _PerFrame:
         for clip in clips:
             yield np.stack([self._fill(np.asarray(frame), opacity) for frame, opacity, _, _ in clip.per_frame()])
 
+    @abstractmethod
     def _fill(self, frame: UInt8Array, opacity: Float32Array) -> UInt8Array:
-        raise NotImplementedError
+        """The filling (H, W, 3) of one frame."""
 
 
 @dataclass(kw_only=True, eq=False)

@@ -115,8 +115,7 @@ def build_obfuscator(
         analyser = (networks or Networks()).analyser(missing, wanted.things, settings)
         live = replace(analyser, wraps=info is not None and info.is_spherical).live
     on_ground = getattr(filler, "draws_ground", False)
-    if where.keep_masks and (on_ground or where.inverse or not wanted.parts):
-        raise OptionError("objects can be kept only if people are hidden and the background is not; omit the mask")
+    check_keep_masks(wanted, filler)
     selection = Selection(
         where,
         scene,
@@ -130,3 +129,12 @@ def build_obfuscator(
     )
     has_flow = bool(wanted.labels) and isinstance(filler, StandIn | SolidColour)
     return Compositor(selection, filler, None if has_flow else DISFlow())
+
+
+def check_keep_masks(wanted: Wanted, filler: Filler) -> None:
+    """Raise OptionError if there are masks of objects to keep, and they would have no effect."""
+    where = wanted.where
+    if where.keep_masks and (
+        getattr(filler, "draws_ground", False) or where.inverse or where.whole_frame or not wanted.parts
+    ):
+        raise OptionError("objects can be kept only if people are hidden and the background is not; omit the mask")

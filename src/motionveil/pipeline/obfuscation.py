@@ -30,7 +30,7 @@ from ..settings import Settings
 from ..video import Encoding, Target, VideoWriter, can_reread, check_target, cover, source_name
 from .analysis import Analysis, check_scene
 from .manifest import SidePaths, file_digest, make_manifest, plain
-from .methods import Wanted, build_obfuscator, filler_for, where_in
+from .methods import Wanted, build_obfuscator, check_keep_masks, filler_for, where_in
 from .networks import Networks
 from .preview import Preview
 from .runner import OnProgress, Run, Window
@@ -226,9 +226,11 @@ def _scene(options: Options, source: str | Path | int, run: Run, stack: ExitStac
     scene, window = options.scene, options.window
     scene = stack.enter_context(Scene.open(scene)) if isinstance(scene, str | Path) else scene
     wanted = Wanted.of(options.where or where_in(scene, hide=options.hide), options.library)
-    options.filler_for(wanted.where, scene)  # refuses its options before any slow work
+    check_keep_masks(wanted, options.filler_for(wanted.where, scene))  # refuses options before any slow work
     for path in (*wanted.where.masks, *wanted.where.keep_masks):
-        MaskVideo(path)  # likewise
+        mask = MaskVideo(path)  # likewise
+        if path in wanted.where.keep_masks:
+            mask.check_shape(run.info.height, run.info.width)
     if wanted.where.keep_masks and window.frame_rate is not None:
         raise OptionError("masks of objects are matched frame by frame; omit `frame_rate`")
     if scene is not None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from fractions import Fraction
@@ -18,7 +19,7 @@ Length = float | str
 """Pixels of the frame as it is read, or text like ``12.5%`` of its width (for x) or height (for y)."""
 
 
-class Shape:
+class Shape(ABC):
     """An area of opacity 1 in frames with start <= time < end (seconds on the source's clock; None: unbounded)."""
 
     start: float | None
@@ -36,9 +37,9 @@ class Shape:
         """Start and end in seconds, or None."""
         return self.start, self.end
 
+    @abstractmethod
     def drawn(self, height: int, width: int) -> Float32Array:
         """Draw the shape: (height, width) float32, 1 inside. All 0 if it lies outside the frame."""
-        raise NotImplementedError
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip.

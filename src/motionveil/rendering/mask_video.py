@@ -39,12 +39,21 @@ class MaskVideo:
         with open_source(path) as opened:
             if opened.info.is_live or not opened.rereadable:
                 raise InputError(f"a mask must be a file or a folder, not {source_name(path)}")
-            self._is_picture = opened.info.is_image
+            self._is_picture, self._size = opened.info.is_image, (opened.info.height, opened.info.width)
         self.path, self.skip, self.whole = path, skip, whole
 
     def __repr__(self) -> str:
         # Omit the directory: the repr goes into manifests.
         return f"MaskVideo({source_name(self.path)!r})"
+
+    def check_shape(self, height: int, width: int) -> None:
+        """Raise OptionError unless it has the aspect ratio of frames of this size, apart from rounding."""
+        rows, columns = self._size
+        if abs(rows * width - columns * height) > 2 * max(height, width, rows, columns):
+            raise OptionError(
+                f"the mask {source_name(self.path)} is {columns}x{rows}, which does not fit frames of "
+                f"{width}x{height}; give the mask that was made for this video"
+            )
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip."""
