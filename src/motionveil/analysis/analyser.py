@@ -217,12 +217,12 @@ class Analyser:
         finder = Finder.of(image, self.landmarks)
         people = with_limbs(with_landmarks(found, finder), opinion.grid)
         if not has_close_ups(people, opinion):
-            return completed(people, partial(self.people.owners, image), finder)
+            return finder.with_missed_hands(completed(people, partial(self.people.owners, image), finder))
         quick, owners = self.people.owners(image)
         faces = (each.head for each in people if each.head is not None and has_face(each))
         if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
             people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
-        people = with_close_ups(people, opinion.refreshed(quick), owners)
+        people = finder.with_missed_hands(with_close_ups(people, opinion.refreshed(quick), owners))
         return [each if has_face(each) else finder.with_profile(each) for each in people]
 
 

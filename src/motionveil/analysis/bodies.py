@@ -31,6 +31,7 @@ from ..scene.keypoints import (
     WRIST,
     reach_of,
 )
+from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, Detection, cropped, slices, united, whole
 from .close_ups import is_close_up
 from .landmarks import (
@@ -66,8 +67,7 @@ class Trace(NamedTuple):
 
     def moved(self, flow: Float32Array, grid: tuple[int, int]) -> Trace:
         """Move it by the mean of a flow (h, w, 2) at its points."""
-        scale = np.divide(flow.shape[1::-1], grid[::-1], dtype=np.float32)
-        shift = imaging.sample(flow, self.points[None, :, :2] * scale).mean((0, 1)) / scale
+        shift = flow_at(flow, self.points[:, :2], grid).mean(0)
         return self._replace(points=self.points + np.pad(shift, (0, 2)))
 
     def is_lost(self, people: Iterable[Detection]) -> bool:

@@ -51,6 +51,7 @@ _TURNED = 0.2  # of the short side, from which parts tell reliably which way is 
 _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a head
 _FACE = 11  # the number of joints of the pose network that lie in the face
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
+_SURE_HAND = 0.95  # confidence of a hand that needs no confirmation by a second look
 _FOLLOWED = 0.9  # least confidence of a hand that nothing but its last place points to
 _FACE_PART, _HAND_PART, _ARM_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
@@ -267,9 +268,26 @@ class Finder:
         is_theirs = owner is not None and len(owner.hands) < 2 and self._share_on(hand, owner) >= _FITTING
         return [with_more_hands(each, [hand], self.grid[1]) if each is owner and is_theirs else each for each in people]
 
+    def with_missed_hands(self, people: Sequence[Detection]) -> list[Detection]:
+        """Look for fingers wherever the parts show a large hand that has none."""
+        people = [*people]
+        for index, person in enumerate(people):
+            for square in _squares_of_parts(person, self.grid):
+                known = [hand for each in people for hand in each.hands]
+                is_known = any(np.linalg.norm(each[:, :2].mean(0) - square.centre) < square.side / 3 for each in known)
+                if is_known or len(people[index].hands) > 1 or square.side * self.scale < 2.5 * _HAND_SIZE:
+                    continue
+                hand = self._hand(square, _FOLLOWED)
+                is_new = hand is not None and not any(is_same_hand(hand, each) for each in known)
+                if hand is not None and is_new and self._share_on(hand, person) >= _FITTING:
+                    people[index] = with_more_hands(people[index], [hand], self.grid[1])
+        return people
+
     def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
         """Set the hands that are known, and look for the others."""
-        squares = dict(_hand_squares(person, keypoints))
+        squares = dict(
+            _squares_at_wrists(keypoints) if keypoints[BODY].any() else enumerate(_squares_of_parts(person, self.grid))
+        )
         _set_hands(keypoints, hands, self.grid[1])
         for side, square in squares.items():
             if square.side * self.scale >= 2.5 * _HAND_SIZE and not keypoints[HANDS[side]].any():
@@ -326,16 +344,21 @@ class Finder:
         return self._reduced(face) if confidence > 0.5 else None
 
     def _hand(self, square: Square, least: float = 0.6) -> Float32Array | None:
-        """The keypoints (21, 4) of the hand in a square; None if there is none. A poor square is corrected once."""
-        first = square
-        for _ in range(2):
+        """The keypoints (21, 4) of the hand in a square; None if there is none. A poor square is corrected."""
+        first, best = square, None
+        for _ in range(3):
             points, confidence = self.estimator.hand(self.image, self._enlarged(square))
             hand, depth = np.hsplit(self._reduced(points), [2])
-            square = _square_of_hand(hand, 0.55 * first.side)
-            if not 0.02 < confidence < 0.95:
+            last, square = square, _square_of_hand(hand, 0.55 * first.side)
+            if np.linalg.norm(square.centre - first.centre) >= 0.4 * first.side or confidence < 0.02:
                 break
-        is_found = confidence > least and np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
-        return np.column_stack([hand, np.ones(len(hand), np.float32), depth]) if is_found else None
+            if best is not None and confidence < _SURE_HAND:
+                break
+            if confidence >= _SURE_HAND or (confidence > least and last is not first):
+                best = np.column_stack([hand, np.ones(len(hand), np.float32), depth])
+                if square.distance(last) < _ALIGNED:
+                    break
+        return best
 
 
 def body_of(joints: Float32Array) -> Float32Array:
@@ -435,24 +458,31 @@ def _body_squares(person: Detection, head: Float32Array, grid: tuple[int, int]) 
     return [cut_off] * is_cut_off + [upright._replace(angle=angle)] + [upright] * (angle != 0)
 
 
-def _hand_squares(person: Detection, keypoints: Float32Array) -> Iterator[tuple[int, Square]]:
-    """Yield the side and the square of each hand: at the wrists, or without joints, where the mask shows hands."""
-    if keypoints[BODY].any():
-        for side in sorted((0, 1), key=lambda side: -keypoints[WRIST + side, 2]):
-            elbow, wrist = keypoints[[ELBOW + side, WRIST + side], :2]
-            knuckles = keypoints[[PINKY + side, INDEX + side], :2].mean(0)
-            if keypoints[WRIST + side, 2] >= VISIBLE / 2:
-                yield side, Square(knuckles, 1.25 * reach_of(keypoints), angle_of(knuckles - 0.8 * wrist - 0.2 * elbow))
-        return
+def _squares_at_wrists(keypoints: Float32Array) -> Iterator[tuple[int, Square]]:
+    """Yield the side and the square of the hand at each wrist, the more visible first."""
+    for side in sorted((0, 1), key=lambda side: -keypoints[WRIST + side, 2]):
+        elbow, wrist = keypoints[[ELBOW + side, WRIST + side], :2]
+        knuckles = keypoints[[PINKY + side, INDEX + side], :2].mean(0)
+        if keypoints[WRIST + side, 2] >= VISIBLE / 2:
+            yield side, Square(knuckles, 1.25 * reach_of(keypoints), angle_of(knuckles - 0.8 * wrist - 0.2 * elbow))
+
+
+def _squares_of_parts(person: Detection, grid: tuple[int, int]) -> Iterator[Square]:
+    """Yield the squares of up to two hands that the parts show, from left to right.
+
+    A hand points away from its arm, or else from the edge at which it enters the frame.
+    """
     arms = _points(person.cells == _ARM_PART, person)
     # Whoever shows neither head nor torso is a hand, whatever the parts say.
     is_lone = has_values(person.cells, [*HEAD, _TORSO_AND_LEGS.start]).sum() < 0.1 * person.silhouette.sum()
     parts = [_HAND_PART] if (person.cells == _HAND_PART).any() or not is_lone else range(1, FRINGE)
     hands = [*islice(_pieces(person, parts), 2)]
-    for side, cells in enumerate(sorted(hands, key=lambda cells: cells[:, 0].mean())):
+    for cells in sorted(hands, key=lambda cells: cells[:, 0].mean()):
         centre, size = cells.mean(0), float(np.sqrt(len(cells)))
         near = arms[np.linalg.norm(arms - centre, axis=1) < 1.5 * size]
-        yield side, Square(centre, 2.6 * size, angle_of(centre - near.mean(0)) if len(near) else 0.0)
+        if len(near) < 0.2 * len(cells) and (is_cut := ((cells < 2) | (cells + 2 >= grid[::-1])).any(1)).any():
+            near = cells[is_cut]
+        yield Square(centre, 2.6 * size, angle_of(centre - near.mean(0)) if len(near) else 0.0)
 
 
 def with_head(person: Detection) -> Detection:

@@ -14,7 +14,6 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import (
     ANKLE,
@@ -33,6 +32,7 @@ from ..scene.keypoints import (
     reach_of,
     with_sides_of,
 )
+from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .plausibility import has_face, share_under, within_frame, without_joints
@@ -140,8 +140,7 @@ def _slip(points: Float32Array, last: Float32Array, shift: Float32Array, keyfram
     """The distance in cells of points (n, 2) from their last places that neither flow nor the body's shift explains."""
     moved = points
     for flow in () if keyframe.flows is None else keyframe.flows[::-1]:
-        scale = np.float32(keyframe.grid[0] / len(flow))
-        moved = moved + scale * imaging.sample(flow, moved[None] / scale)[0]
+        moved = moved + flow_at(flow, moved, keyframe.grid)
     pairs = product((points, moved, points - shift), (last, last[::-1]))
     distance = min(np.linalg.norm(one - two, axis=1).mean() for one, two in pairs)
     return float(distance - _NOISE - 0.25 * np.linalg.norm(moved - points, axis=1).mean())

@@ -54,7 +54,7 @@ class LandmarkEstimator:
         """The body whose hips are in the middle of the square."""
         raw, confidence, silhouette, heatmaps = self._pose(_crop(image, square, 256))
         raw = raw.reshape(-1, 5)[:35].copy()
-        raw[:33, :2] = 4 * _on_peaks(raw[:33, :2] / 4, heatmaps[0])
+        raw[:33, :2] = 4 * _on_peaks(raw[:33, :2] / np.float32(4), heatmaps[0])
         joints = np.column_stack([_placed(raw, square, 256), _sigmoid(raw[:, 3])])
         return Pose(joints, confidence.item(), _sigmoid(silhouette[0, ..., 0]))
 

@@ -114,7 +114,7 @@ def layers_of(
     yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)
     if head is not None:
         yield heads.layer(head, scale)
-    for side in sides:
+    for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
         _, elbow, wrist, knuckles = side.arm
         forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
         if side.hand is not None:

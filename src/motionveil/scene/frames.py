@@ -10,12 +10,16 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
-from .keypoints import BODY, KNEE, with_sides_of
-from .motion import displacements, grown, moved
+from .keypoints import ANKLE, BODY, HANDS, HIP, KNEE, WRIST, Head, with_sides_of
+from .motion import displacements, flow_at, grown, moved
 from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
 
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
+_RIGID = (
+    *HANDS,
+    *(slice(start + side, stop, 2) for start, stop in ((WRIST, HIP), (ANKLE, BODY.stop)) for side in (0, 1)),
+)
 _SMALL = 48  # length in cells below which flow is too coarse to move a detection
 
 
@@ -26,10 +30,14 @@ class Subject:
     Attributes:
         views: One or two detections, moved into this frame; the first is that of the nearer keyframe.
         weights: Their shares, by distance in time. The sum is below 1 if one of the keyframes lacks the subject.
+        flows: For each view, the flow (h, w, 2) to its keyframe, where its landmarks still are. Empty in a keyframe.
+        grid: The rows and columns that these flows span.
     """
 
     views: Sequence[Detection]
     weights: Sequence[float]
+    flows: Sequence[Float32Array] = ()
+    grid: tuple[int, int] = (1, 1)
 
     @property
     def box(self) -> Box:
@@ -48,29 +56,45 @@ class Subject:
         if shares.max() <= 0.5:
             return None
         values, keypoints = cv2.copyTo(cells[0], first, cells[-1]), self.keypoints(parts)
-        known = [
-            (view.head, weight) for view, weight in zip(self.views, self.weights, strict=True) if view.head is not None
-        ]
-        has_head = sum(weight for _, weight in known) >= 0.5 and not set(HEAD).isdisjoint(parts)
-        head = np.average([head for head, _ in known], 0, [weight for _, weight in known]) if has_head else None
+        head = None if set(HEAD).isdisjoint(parts) else self.head()
         vagueness = float(np.average([view.vagueness for view in self.views], weights=self.weights))
         return Silhouette(self.views[0].number, box, grid, shares, values, keypoints, head, vagueness)
 
+    def head(self) -> Float32Array | None:
+        """The values of a `Head`; None unless the nearer keyframe has one."""
+        heads = [np.zeros(len(Head._fields), np.float32) if view.head is None else view.head for view in self.views]
+        head, share = self._interpolated(np.stack(heads)[:, None], ())
+        return head[0] if share[0] >= 0.5 else None
+
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
         """Those of these parts. What only one view has loses confidence with the distance from it."""
-        pairs = zip(self.views, self.weights, strict=True)
-        found = [(view.keypoints, weight) for view, weight in pairs if view.keypoints is not None]
-        if not found:
+        if not (found := [view.keypoints for view in self.views if view.keypoints is not None]):
             return None
-        found[1:] = [(with_sides_of(points, found[0][0]), weight) for points, weight in found[1:]]
-        known = [(points, weight * points.any(1, keepdims=True)) for points, weight in found]
-        shares = np.sum([weights for _, weights in known], 0)
-        keypoints = np.sum([points * weights for points, weights in known], 0) / (shares + 1e-9)
-        keypoints[:, 2:3] *= shares
+        found[1:] = [with_sides_of(points, found[0]) for points in found[1:]]
+        points = np.zeros((len(self.views), *found[0].shape), np.float32)
+        points[[view.keypoints is not None for view in self.views]] = found
+        keypoints, shares = self._interpolated(points, _RIGID)
+        keypoints[:, 2] *= shares
         keypoints[BODY] *= _ARM in parts
         keypoints[KNEE : BODY.stop, 2] *= _LEG in parts
         keypoints[BODY.stop :] *= _HAND in parts
-        return np.asarray(keypoints, np.float32) if keypoints.any() else None
+        return keypoints if keypoints.any() else None
+
+    def _interpolated(self, points: Float32Array, rigid: Iterable[slice]) -> tuple[Float32Array, Float32Array]:
+        """Landmarks (n, 2 or more) from those of each view, and the weights (n,) of the views in which they are not 0.
+
+        Flow bends their paths, so that they stay on the silhouette when the camera shakes or a limb turns back. Where
+        flow misses a motion, the path is straight. rigid: groups that it moves as a whole.
+        """
+        weights = np.array(self.weights, np.float32)[:, None, None] * points.any(2, keepdims=True)
+        shares = weights / (weights.sum(0) + 1e-9)
+        between = (shares * points).sum(0)
+        if self.flows:
+            detours = (shares * [flow_at(flow, between[:, :2], self.grid) for flow in self.flows]).sum(0)
+            for group in rigid:
+                detours[group] = detours[group].mean(0)
+            between[:, :2] -= detours
+        return between, weights.sum((0, 2))
 
 
 @dataclass(frozen=True, eq=False)
@@ -111,13 +135,14 @@ def frame_at(scene: Scene, time: float) -> SceneFrame:
 
 def _between(sides: Sequence[tuple[Keyframe, Float32Array, float]]) -> list[Subject]:
     """The subjects in a frame, given both keyframes with the flow to them and their weights."""
-    views = defaultdict[int, list[tuple[Detection, float]]](list)
+    views = defaultdict[int, list[tuple[Detection, float, Float32Array]]](list)
     known = {each.track for each in sides[0][0].detections} & {each.track for each in sides[1][0].detections}
     for keyframe, flow, weight in sorted(sides, key=lambda side: -side[2]):
         for each in keyframe.detections:
             stays = each.label == AREA or (each.track in known and _is_small(each))
-            views[each.track].append((each if stays else moved(each, flow, keyframe.grid), weight))
-    return [subject for pairs in views.values() for subject in _aligned(Subject(*zip(*pairs, strict=True)))]
+            views[each.track].append((each if stays else moved(each, flow, keyframe.grid), weight, flow))
+    subjects = (replace(Subject(*zip(*each, strict=True)), grid=sides[0][0].grid) for each in views.values())
+    return [aligned for each in subjects for aligned in _aligned(each)]
 
 
 def _is_small(detection: Detection) -> bool:
@@ -138,4 +163,7 @@ def _aligned(subject: Subject) -> list[Subject]:
         replace(each.shifted(*(factor * step)), keypoints=each.keypoints, head=each.head)
         for each, factor in ((one, share), (two, share - 1))
     ]
-    return [replace(subject, views=views), replace(subject, weights=(0.0, 0.0))][: 1 + is_apart]
+    return [
+        replace(subject, views=views, flows=() if _is_small(one) else subject.flows),
+        replace(subject, weights=(0.0, 0.0)),
+    ][: 1 + is_apart]

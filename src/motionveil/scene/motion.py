@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
-from ..imaging import Map, dilate
+from ..imaging import Map, dilate, sample
 from .scene import Box, Detection, cropped, intersection, whole
 
 FLOW_STEPS = 16  # per cell of the flow, in which it is stored
@@ -50,6 +50,12 @@ def simplified(flows: Float32Array, detailed: Mask) -> Float32Array:
     is_near = dilate(cv2.resize(detailed * np.uint8(255), (columns, rows), interpolation=cv2.INTER_AREA) > 0, _BLOCK)
     y, x = (np.minimum(np.arange(length) // _BLOCK * _BLOCK + _BLOCK // 2, length - 1) for length in (rows, columns))
     return np.where(is_near[..., None], flows, flows[:, y][:, :, x])
+
+
+def flow_at(flow: Float32Array, points: Float32Array, grid: tuple[int, int]) -> Float32Array:
+    """A flow (h, w, 2) at points (n, 2) of a grid, as x and y in its cells."""
+    scale = np.divide(flow.shape[1::-1], grid[::-1], dtype=np.float32)
+    return np.asarray(sample(flow, ((points[None] + 0.5) * scale - 0.5).astype(np.float32))[0] / scale)
 
 
 def shift_of(detection: Detection, flow: Float32Array, grid: tuple[int, int]) -> tuple[float, float]:
