@@ -10,7 +10,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.dinov2 import PersonMaps
-from ..scene.motion import on_grid, warped
+from ..scene.motion import leads_outside, on_grid, warped
 from ..scene.scene import FRINGE, HEAD, Box, slices
 
 PATCHES = 448  # of a look at a whole frame
@@ -56,13 +56,20 @@ class Opinion(NamedTuple):
     @classmethod
     def between(cls, sides: Sequence[tuple[Opinion, Float32Array]], other: Mask, new: Mask) -> Opinion:
         """The opinion on a frame, from those on two others with the flow to them. For the masks, see `Change`."""
-        one, two = (opinion._warped(on_grid(flow, new.shape)) for opinion, flow in sides)
+        flows = [on_grid(flow, new.shape) for _, flow in sides]
+        one, two = (opinion._warped(flow) for (opinion, _), flow in zip(sides, flows, strict=True))
+        parts = np.where(one.person >= two.person, one.parts, two.parts)
+        # A frame says nothing about whoever has left it, or has yet to enter.
+        for side, opposite, flow in zip((one, two), (two, one), flows, strict=True):
+            is_outside = leads_outside(flow)
+            for own, theirs in ((side.person, opposite.person), (side.alone, opposite.alone)):
+                np.maximum(own, theirs, out=own, where=is_outside)
         is_known = ~imaging.dilate(new, 6)
         return cls(
             np.minimum(one.person, two.person),
             np.where(is_known, np.maximum(one.bound, two.bound), np.float32(1)),
             np.minimum(one.alone, two.alone),
-            np.where(one.person >= two.person, one.parts, two.parts),
+            parts,
             np.maximum(one.head, two.head),
             (one.up + two.up) * np.float32(0.5),
             one.is_sharp | two.is_sharp,

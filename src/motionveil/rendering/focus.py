@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
@@ -13,7 +13,7 @@ from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
 from ..scene.keypoints import ANKLE, BODY, KEYPOINTS, VISIBLE, Head
 from ..scene.motion import shift_of, warped
-from ..scene.scene import Detection
+from ..scene.scene import Detection, shared_cells
 from .layers import Layer, blurred, lay
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
@@ -22,6 +22,7 @@ _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
 _SECONDS = 0.15  # over which the vaguest figures are averaged
 _DISSOLVE = 0.2  # seconds in which a figure appears, vanishes, or turns into one of another kind
 _STRIDE = 0.08  # motion of a figure that ends a dissolve early, relative to its length
+_SAME = 0.5  # share of a new figure that another one must have filled, for it to take over
 _SCALE = 0.4  # pixels per cell of blurred figures
 _RIM = 8  # cells in which they fade towards the edge of the cover
 
@@ -39,10 +40,14 @@ class Figure(NamedTuple):
         widest = min(_BLUR * size, _WIDEST * min(self.person.grid) + _TOLERANCE)
         return max(0.0, self.person.vagueness * widest - _TOLERANCE)
 
+    @property
+    def place(self) -> Detection:
+        """Its cells, with a value of 1."""
+        return Detection(*self.person.box[:2], (self.person.parts > 0).view(np.uint8), 0)
+
     def moved(self, flow: Float32Array) -> Figure:
         """The same in the next frame, given the flow from there."""
-        place = Detection(*self.person.box[:2], self.person.parts, 0)
-        shift = complex(*shift_of(place, flow, self.person.grid))
+        shift = complex(*shift_of(self.place, flow, self.person.grid))
         layers = [each._replace(window=each.window._replace(origin=each.window.origin - shift)) for each in self.layers]
         return Figure(self.person, layers)
 
@@ -87,6 +92,23 @@ def _kind(figure: Figure | None) -> tuple[bool, ...]:
     return figure.person.head is not None, *(bool(each.any()) for each in (seen[BODY], seen[ANKLE : ANKLE + 2], seen))
 
 
+def _handed_over(last: Mapping[int, _Shown], present: Mapping[int, Figure]) -> dict[int, _Shown]:
+    """What was shown, with a past for those who take over from another figure. A fade would leave a hole there."""
+    shown, before = dict(last), [each.figure for each in last.values() if each.figure]
+    for number, figure in present.items():
+        if number in last and last[number].figure:
+            continue
+        place = figure.place
+        former = max(before, key=lambda each: shared_cells(each.place, place), default=None)
+        if former is None or shared_cells(former.place, place) < _SAME * place.cells.sum():
+            continue
+        if former.person.number not in present and former.person.number in shown:
+            shown[number] = shown.pop(former.person.number)._replace(figure=figure, earlier=former, share=1.0)
+        else:
+            shown[number] = _Shown(figure)
+    return shown
+
+
 class Focus:
     """Draws the figures of one video. Call it once per frame."""
 
@@ -104,7 +126,7 @@ class Focus:
         present, last = {each.person.number: each for each in figures}, self._shown
         seconds = abs(time - self._time) or np.inf  # a dissolve must end even if the clock stands still
         self._shown, self._time = {}, time
-        room = cache(partial(_room, hidden))
+        room, last = cache(partial(_room, hidden)), _handed_over(last, present)
         for number in [*(each for each in last if each not in present), *present]:
             figure = present.get(number)
             shown = _Shown(figure) if flow is None else last.get(number, _Shown()).followed_by(figure, flow, seconds)

@@ -44,6 +44,12 @@ def warped(values: Map, flow: Float32Array, *, nearest: bool = False) -> Map:
     return cv2.remap(values, on_grid(flow, values.shape), None, method, borderMode=cv2.BORDER_REPLICATE)
 
 
+def leads_outside(flow: Float32Array) -> Mask:
+    """The cells (h, w) at which a flow points beyond the frame."""
+    inside = cv2.remap(np.ones(flow.shape[:2], np.uint8), flow, None, cv2.INTER_NEAREST | cv2.WARP_RELATIVE_MAP)
+    return np.asarray(inside == 0)
+
+
 def simplified(flows: Float32Array, detailed: Mask) -> Float32Array:
     """Flows (n, h, w, 2) that are uniform in blocks, except near a mask (rows, columns). They take much less space."""
     rows, columns = flows.shape[1:3]
