@@ -131,6 +131,8 @@ def test_heads_without_labels_are_protected() -> None:
     assert not protected([Subject([body], [1])], mask, 0).any()
     for subject in (Subject(moving, [0.5, 0.5]), Subject([missed], [1]), Subject([body.as_fringe()], [1])):
         assert protected([subject], mask, 0)[mask].all()
+    shaken = Subject(moving[:1], [0.5], [np.full((20, 20, 2), (-8, 0), np.float32)], (100, 100))
+    assert protected([shaken], mask, 0)[mask].all()
 
 
 def test_a_mask_belongs_to_one_video(video: Path, tmp_path: Path) -> None:

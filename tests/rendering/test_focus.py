@@ -80,3 +80,9 @@ def test_a_dissolve_shows_one_head() -> None:
 
     rows = film([with_head(30, None), with_head(170, np.ones((len(KEYPOINTS), 4)))])
     assert (rows[:, [30, 170]] > 0).tolist() == [[True, False], [False, True]]
+
+
+def test_a_figure_that_changes_its_owner_stays_opaque() -> None:
+    other = disc()._replace(person=disc().person._replace(number=2))
+    middle = film([disc()] * 2 + [other] * 7)[:, 100]
+    assert middle.min() >= middle[0] - 2

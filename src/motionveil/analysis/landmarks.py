@@ -350,14 +350,14 @@ class Finder:
             points, confidence = self.estimator.hand(self.image, self._enlarged(square))
             hand, depth = np.hsplit(self._reduced(points), [2])
             last, square = square, _square_of_hand(hand, 0.55 * first.side)
-            if np.linalg.norm(square.centre - first.centre) >= 0.4 * first.side or confidence < 0.02:
+            if last is first and 0.02 < confidence < _SURE_HAND:
+                continue
+            is_near = np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
+            if not is_near or confidence < (least if best is None else _SURE_HAND):
                 break
-            if best is not None and confidence < _SURE_HAND:
+            best = np.column_stack([hand, np.ones(len(hand), np.float32), depth])
+            if square.distance(last) < _ALIGNED:
                 break
-            if confidence >= _SURE_HAND or (confidence > least and last is not first):
-                best = np.column_stack([hand, np.ones(len(hand), np.float32), depth])
-                if square.distance(last) < _ALIGNED:
-                    break
         return best
 
 

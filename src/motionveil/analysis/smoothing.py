@@ -59,14 +59,14 @@ def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> l
 
 
 def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Somebody without joints keeps what is theirs before and after, if it is still, or a piece of nobody else."""
+    """People keep what is theirs before and after, if it is a piece of nobody else or, without joints, is still."""
     people, still = [*keyframe.detections], Detection(0, 0, _still(near).view(np.uint8), 0)
     for index, person in enumerate(keyframe.detections):
-        if not person.number or person.has_joints or person.is_assumed:
+        if not person.number or person.is_assumed:
             continue
         others = [each for each in keyframe.detections if each is not person and each.label == PERSON]
         pieces = [each for each in others if not (each.number or each.is_assumed)]
-        if not (pieces or still.within(person.box)[person.cells == FRINGE].any()):
+        if not pieces and (person.has_joints or not still.within(person.box)[person.cells == FRINGE].any()):
             continue
         track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
         before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
@@ -77,7 +77,7 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         earlier, later = reduce(united, before[::-1]), reduce(united, after)
         box = earlier.box
         is_theirs = earlier.silhouette & later.silhouette_in(box)
-        is_free = still.within(box).view(bool) & (person.within(box) > 0)
+        is_free = still.within(box).view(bool) & (person.within(box) > 0) & (not person.has_joints)
         for other in (each for each in others if intersection(each.box, box)):
             if other.number:
                 is_theirs = is_theirs & ~other.silhouette_in(box)

@@ -88,9 +88,9 @@ def protected(people: Iterable[Subject], objects: Mask, margin: float) -> Mask:
             parts = tuple(range(1, FRINGE + 1)) if is_taken else parts
             # What is probably nobody, and only assumed to be there, gives way to an object that is seen.
             cells |= cells_of([view], grid, parts if view.number or not view.is_assumed else HEAD, margin)
-        if heads := [Head(*view.head.tolist()) for view in person.views if view.head is not None]:
-            start, end = ((round(each.x), round(each.y)) for each in (heads[0], heads[-1]))
-            cv2.line(cells.view(np.uint8), start, end, 1, min(9_999, int(2.8 * max(each.radius for each in heads)) + 3))
+        if heads := [each for each in (person.head(), *(view.head for view in person.views)) if each is not None]:
+            path, radius = np.rint([*heads, heads[0]])[:, :2].astype(np.int32), max(each[2] for each in heads)
+            cv2.polylines(cells.view(np.uint8), [path], False, 1, min(9_999, int(2.8 * radius) + 3))
     return cells
 
 
