@@ -394,8 +394,18 @@ def _merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Det
         if max(shares, default=0) < 0.5:
             merged.append(other)
         else:
-            merged[int(np.argmax(shares))] = _extended(merged[int(np.argmax(shares))], other)
+            index = int(np.argmax(shares))
+            merged[index] = _extended(merged[index], _giving_way(other, [*merged[:index], *merged[index + 1 :]]))
     return merged
+
+
+def _giving_way(person: Detection, others: Iterable[Detection]) -> Detection:
+    """Somebody whose silhouette leaves out those of others. A look that takes two for one would draw one twice."""
+    cells = person.cells.copy()
+    for other in others:
+        is_only_head = has_values(cells, HEAD) & ~has_values(other.within(person.box), HEAD)
+        cells[person.silhouette & other.silhouette_in(person.box) & ~is_only_head] = FRINGE
+    return replace(person, cells=cells)
 
 
 def joined_at_seam(people: Sequence[Detection], grid: tuple[int, int]) -> list[Detection]:

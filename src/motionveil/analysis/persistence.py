@@ -28,6 +28,7 @@ from ..scene.keypoints import (
     VISIBLE,
     WRIST,
     Head,
+    is_mirrored,
     mirrored,
     reach_of,
     with_sides_of,
@@ -123,7 +124,7 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> It
 def _is_mirrored(person: Detection, last: _Witness | None) -> bool:
     if last is None or last.person.keypoints is None or person.keypoints is None:
         return last is not None and last.is_mirrored
-    return last.is_mirrored == (with_sides_of(person.keypoints, last.person.keypoints) is person.keypoints)
+    return last.is_mirrored != is_mirrored(person.keypoints, last.person.keypoints)
 
 
 def _decided(weighed: Iterable[_Weighed], decide: _Decide, tuning: Tuning) -> Iterator[Keyframe]:

@@ -253,8 +253,10 @@ def carried(
             del missing[key]
             if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
                 missing[key] = now[0]
-                if key not in assumed or _is_nearer(now[0], keyframe.time, summaries.get(key), tuning):
-                    assumed[key] = replace(now[1], is_assumed=True, colours=None, keypoints=None, head=None)
+                ends = [assumed.get(key, now[1]), now[1]]
+                drawn, other = ends[:: -1 if _is_nearer(now[0], keyframe.time, summaries.get(key), tuning) else 1]
+                both = united(drawn, replace(other.as_fringe(), score=0))
+                assumed[key] = replace(both, is_assumed=True, colours=None, keypoints=None, head=None)
         missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
         before = keyframe
         yield replace(keyframe, detections=(*found, *assumed.values()))

@@ -28,6 +28,7 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .context import with_context
+from .limbs import with_calm_limbs
 from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import Tuning
@@ -51,7 +52,7 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
         return starmap(_smoothed, with_context(keyframes, seconds))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = _with_jumps(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
-    return starmap(_with_vagueness, with_context(keyframes, _VAGUE_SECONDS))
+    return starmap(_with_vagueness, with_context(with_calm_limbs(keyframes), _VAGUE_SECONDS))
 
 
 def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:

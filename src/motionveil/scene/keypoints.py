@@ -79,7 +79,14 @@ def mirrored(keypoints: Float32Array) -> Float32Array:
 
 
 def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
-    """Keypoints (64, 4) with left and right exchanged, if they then fit others better. Networks confuse sides."""
+    """Keypoints (64, 4) with left and right as in others. Networks confuse sides, often of the legs alone."""
+    keypoints, legs = mirrored(keypoints) if is_mirrored(keypoints, other) else keypoints, np.arange(HIP, BODY.stop)
+    straight, crossed = (np.hypot(*(keypoints[each] - other[legs])[:6, :2].T).sum() for each in (legs, legs ^ 1))
+    return keypoints[np.r_[:HIP, legs ^ 1, BODY.stop : len(KEYPOINTS)]] if crossed < 0.8 * straight else keypoints
+
+
+def is_mirrored(keypoints: Float32Array, other: Float32Array) -> bool:
+    """Whether keypoints (64, 4) fit others better with left and right exchanged."""
     swapped = mirrored(keypoints)
     if keypoints[BODY].any() and other[BODY].any():
         offsets = [(each - other)[BODY, :2] for each in (keypoints, swapped)]
@@ -87,7 +94,7 @@ def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
         # Seen from the side, limbs pass each other. Seen from the front, shoulders do not.
         one, two = (each[SHOULDER, :2] - each[SHOULDER + 1, :2] for each in (keypoints, other))
         is_reversed = one @ two < -0.25 * reach_of(keypoints) * reach_of(other)
-        return swapped if crossed < (1 if is_reversed else 0.5) * straight else keypoints
+        return crossed < (1 if is_reversed else 0.5) * straight
 
     def nearness(points: Float32Array) -> float:
         """Of hands to the other hands, or else to the other wrists."""
@@ -98,4 +105,4 @@ def with_sides_of(keypoints: Float32Array, other: Float32Array) -> Float32Array:
         size = max(size_of_hand(each[hand]) for each in (points, other) for hand in HANDS) + 1
         return sum(max(0.0, 3 * size - float(np.hypot(*(a - b)[:2]))) for a, b in wrists if a.any() and b.any())
 
-    return swapped if nearness(swapped) > nearness(keypoints) else keypoints
+    return nearness(swapped) > nearness(keypoints)
