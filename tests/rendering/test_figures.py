@@ -75,7 +75,7 @@ def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = No
     values = None if head is None else np.array(head, np.float32)
     person = Silhouette(1, (20, 20, 180, 180), (side, side), np.ones(parts.shape, np.float32), parts, keypoints, values)
     picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
-    cloth.advance(person, None)
+    cloth.advance(person, None, 0.0)
     for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
         lay(picture, 1.0, layer)
     return picture

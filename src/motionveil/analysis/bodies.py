@@ -34,17 +34,9 @@ from ..scene.keypoints import (
 from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, Detection, cropped, slices, united, whole
 from .close_ups import is_close_up
-from .landmarks import (
-    Finder,
-    angle_of,
-    body_of,
-    head_of_pose,
-    is_same_hand,
-    may_be_limb,
-    proposed_square,
-    with_more_hands,
-    with_true_legs,
-)
+from .heads import head_of_pose
+from .landmarks import Finder, body_of, is_same_hand, may_be_limb, with_more_hands, with_true_legs
+from .squares import angle_of, proposed_square
 
 GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
 _SURE, _SETTLED = 0.98, 0.25  # the least confidence of a pose, and its largest move at a second look, in upper arms

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
-from itertools import chain, islice, product
+from itertools import chain, product
 
 import cv2
 import numpy as np
@@ -19,41 +19,47 @@ from ..networks.landmarks import LandmarkEstimator, Pose, Square
 from ..scene.keypoints import (
     ANKLE,
     BODY,
-    ELBOW,
     HANDS,
     HEEL,
     HIP,
-    INDEX,
     KEYPOINTS,
     KNEE,
-    PINKY,
     TOE,
     VISIBLE,
     WRIST,
     Head,
     reach_of,
     size_of_hand,
-    unit,
 )
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, PERSON, Detection, cropped, grid_of, has_values, slices, united, whole
+from ..scene.scene import FRINGE, HEAD, Detection, cropped, grid_of, has_values, slices, united, whole
+from .heads import FACE_JOINTS, FACE_SIZE, head_of_face, head_of_pose, head_of_profile
+from .squares import (
+    angle_of,
+    body_squares,
+    pieces_of,
+    points_of,
+    proposed_square,
+    square_of_hand,
+    squares_at_wrists,
+    squares_of_parts,
+)
 from .tracking import best_pairs
 
 _BODY_SIZE = 24  # in pixels, from which people get joints
-_FACE_SIZE, _HAND_SIZE = 24, 32  # in pixels, from which faces and hands get landmarks
+_HAND_SIZE = 32  # in pixels, from which hands get landmarks
 _LARGE_HEAD = 0.03  # share of the frame from which a head gets a close look
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
 _ALIGNED = 0.15  # see `Square.distance`: a square this near to the proposed one is good enough
 _FADED = 0.7  # contrast that neighbours lose; the rest shows an arm that was wrongly given to them
 _CLEAR, _LARGE, _LEGS = 0.7, 0.4, 0.15  # least score, relative length and share of legs of somebody in plain view
-_TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
 _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a head
-_FACE = 11  # the number of joints of the pose network that lie in the face
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
 _SURE_HAND = 0.95  # confidence of a hand that needs no confirmation by a second look
 _FOLLOWED = 0.9  # least confidence of a hand that nothing but its last place points to
-_FACE_PART, _HAND_PART, _ARM_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "arm", "leg"))
+_PAINT = 90, 90, 90
+_FACE_PART, _HAND_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
 
@@ -106,7 +112,7 @@ def _with_faces(
         elif face is not None and shared[row].sum() < 0.5:
             owners[row] = len(people)
             people.append(face)
-    return people, {column: _head_of_face(faces[row]) for row, column in owners.items()}
+    return people, {column: head_of_face(faces[row]) for row, column in owners.items()}
 
 
 def hull_of(points: Float32Array, grid: tuple[int, int]) -> Mask:
@@ -152,19 +158,19 @@ class Finder:
         squares = self.estimator.faces(
             self.image, Square((size - 1) * np.float32(0.5), float(size.max()) * (1 + 2 * is_filled))
         )
-        found = (self._face(square) for square, _ in squares if square.side >= 1.5 * _FACE_SIZE)
+        found = (self._face(square) for square, _ in squares if square.side >= 1.5 * FACE_SIZE)
         return [face for face in found if face is not None]
 
     def with_profile(self, person: Detection) -> Detection:
         """Look closely at a large head for its face. The detector knows profiles; the landmark network does not."""
-        if len(cells := next(_pieces(person, HEAD), np.zeros((0, 2), np.float32))) < _LARGE_HEAD * np.prod(self.grid):
+        if len(cells := next(pieces_of(person, HEAD), np.zeros((0, 2), np.float32))) < _LARGE_HEAD * np.prod(self.grid):
             return person
         centre, size = cells.mean(0), float(np.sqrt(len(cells)))
         for square, points in self.estimator.faces(self.image, self._enlarged(Square(centre, 5 * size))):
-            head = _head_of_profile(self._reduced(points), 0.37 * square.side / self.scale)
+            head = head_of_profile(self._reduced(points), 0.37 * square.side / self.scale)
             fits = np.linalg.norm(head[:2] - centre) < 0.45 * size and 0.2 < head.radius / size < 0.8
             if fits and np.linalg.norm(cells - self._reduced(square.centre), axis=1).min() < 1:  # not a neighbour's
-                head = head if (face := self._face(square)) is None else _head_of_face(face)
+                head = head if (face := self._face(square)) is None else head_of_face(face)
                 return replace(person, head=np.array(head, np.float32))
         return person
 
@@ -195,9 +201,9 @@ class Finder:
     ) -> Detection:
         """Somebody with their landmarks. face, hands: their head and hands, as far as these are known."""
         keypoints, head = np.zeros((len(KEYPOINTS), 4), np.float32), None
-        cells = next(_pieces(person, HEAD), np.zeros((0, 2), np.float32))
+        cells = next(pieces_of(person, HEAD), np.zeros((0, 2), np.float32))
         if face is not None:
-            cells = _points(person.silhouette, person)
+            cells = points_of(person.silhouette, person)
             cells = cells[np.linalg.norm(cells - face[:2], axis=1) <= 1.2 * face.radius]
         area = max(1, int(np.count_nonzero(person.silhouette)))
         shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / area
@@ -207,7 +213,7 @@ class Finder:
         of_hands = max(shares[_HAND_PART], sum(1.5 * size_of_hand(hand) ** 2 for hand in hands) / area)
         has_body = len(cells) / area + of_hands < 0.6 and (len(cells) or has_trunk)
         if has_body and max(person.cells.shape) * self.scale >= _BODY_SIZE:
-            for joints, refined, iou in self._poses(person, cells, others):
+            for joints, refined, iou in self._poses(person, body_squares(person, cells, self.grid, face), others):
                 is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
                 body = body_of(joints)
                 agrees = (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1])
@@ -222,12 +228,12 @@ class Finder:
         return replace(person, score=score, keypoints=keypoints if keypoints.any() else None, head=found)
 
     def _poses(
-        self, person: Detection, head: Float32Array, others: Sequence[Detection]
+        self, person: Detection, guesses: Sequence[Square], others: Sequence[Detection]
     ) -> Iterator[tuple[Float32Array, Detection, float]]:
-        """Yield joints (35, 4) that lie on somebody, and the results of `_refined`. head: its cells (n, 2)."""
+        """Yield joints (35, 4) that lie on somebody, and the results of `_refined`."""
         with_limbs = reduce(united, (each for each in others if may_be_limb(each, person)), person)
         finder = self._focused_on(person, others)
-        for guess in _body_squares(person, head, self.grid):
+        for guess in guesses:
             for pose, square in finder._looks(guess):
                 if self._share_on(pose.joints[:33][pose.joints[:33, 3] >= VISIBLE], with_limbs) >= _FITTING:
                     yield pose.joints, *self._refined(person, others, pose, square)
@@ -261,7 +267,7 @@ class Finder:
 
     def with_hand_again(self, people: Sequence[Detection], last: Float32Array) -> list[Detection]:
         """Look for a hand where it just was, at (21, 4), and give it to the person on whom it lies."""
-        hand = self._hand(_square_of_hand(last, 2 * size_of_hand(last)), _FOLLOWED)
+        hand = self._hand(square_of_hand(last, 2 * size_of_hand(last)), _FOLLOWED)
         if hand is None or any(is_same_hand(hand, other) for each in people for other in each.hands):
             return [*people]
         owner = max(people, key=lambda each: self._share_on(hand, each), default=None)
@@ -272,7 +278,7 @@ class Finder:
         """Look for fingers wherever the parts show a large hand that has none."""
         people = [*people]
         for index, person in enumerate(people):
-            for square in _squares_of_parts(person, self.grid):
+            for square in squares_of_parts(person, self.grid):
                 known = [hand for each in people for hand in each.hands]
                 is_known = any(np.linalg.norm(each[:, :2].mean(0) - square.centre) < square.side / 3 for each in known)
                 if is_known or len(people[index].hands) > 1 or square.side * self.scale < 2.5 * _HAND_SIZE:
@@ -286,15 +292,25 @@ class Finder:
     def _add_hands(self, keypoints: Float32Array, person: Detection, hands: Sequence[Float32Array]) -> None:
         """Set the hands that are known, and look for the others."""
         squares = dict(
-            _squares_at_wrists(keypoints) if keypoints[BODY].any() else enumerate(_squares_of_parts(person, self.grid))
+            squares_at_wrists(keypoints) if keypoints[BODY].any() else enumerate(squares_of_parts(person, self.grid))
         )
         _set_hands(keypoints, hands, self.grid[1])
         for side, square in squares.items():
             if square.side * self.scale >= 2.5 * _HAND_SIZE and not keypoints[HANDS[side]].any():
-                hand, other = self._hand(square), keypoints[HANDS[1 - side]]
-                is_own = hand is not None and not (other.any() and is_same_hand(hand, other))
-                if hand is not None and is_own and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
+                hand = self._hand_besides(keypoints[HANDS[1 - side]], square)
+                if hand is not None and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
                     keypoints[HANDS[side]] = hand
+
+    def _hand_besides(self, other: Float32Array, square: Square) -> Float32Array | None:
+        """Like `_hand`, but never another (21, 4). If the two touch, that one is painted over for a second look."""
+        hand = self._hand(square)
+        is_near = other.any() and np.linalg.norm(other[:, :2].mean(0) - square.centre) < square.side / 3
+        if is_near and (hand is None or is_same_hand(hand, other)):
+            image, outline = self.image.copy(), cv2.convexHull(np.rint(self.scale * other[:, :2]).astype(np.int32))
+            cv2.fillConvexPoly(image, outline, _PAINT)
+            cv2.polylines(image, [outline], True, _PAINT, 1 + int(0.2 * self.scale * size_of_hand(other)))
+            hand = replace(self, image=image)._hand(square, _FOLLOWED)
+        return None if hand is None or is_same_hand(hand, other) else hand
 
     def _enlarged(self, square: Square) -> Square:
         return Square((square.centre + 0.5) * self.scale - 0.5, square.side * self.scale, square.angle)
@@ -328,11 +344,11 @@ class Finder:
 
     def _with_face(self, head: Head) -> Head:
         """A head of the pose network, with the finer estimate from its face if that can be seen."""
-        if head.ahead_z > 0.3 or 2 * head.radius * self.scale < _FACE_SIZE:
+        if head.ahead_z > 0.3 or 2 * head.radius * self.scale < FACE_SIZE:
             return head
         centre = np.array([head.x + 0.4 * head.radius * head.ahead_x, head.y], np.float32)
         face = self._face(self._enlarged(Square(centre, 3.2 * head.radius, angle_of(-np.array(head[3:5])))))
-        return head if face is None else _head_of_face(face)
+        return head if face is None else head_of_face(face)
 
     def _face(self, square: Square) -> Float32Array | None:
         """The landmarks (468, 3) of the face in a square of the image; None if there is none."""
@@ -349,7 +365,7 @@ class Finder:
         for _ in range(3):
             points, confidence = self.estimator.hand(self.image, self._enlarged(square))
             hand, depth = np.hsplit(self._reduced(points), [2])
-            last, square = square, _square_of_hand(hand, 0.55 * first.side)
+            last, square = square, square_of_hand(hand, 0.55 * first.side)
             if last is first and 0.02 < confidence < _SURE_HAND:
                 continue
             is_near = np.linalg.norm(square.centre - first.centre) < 0.4 * first.side
@@ -363,13 +379,7 @@ class Finder:
 
 def body_of(joints: Float32Array) -> Float32Array:
     """The keypoints (22, 4) among `Pose.joints`."""
-    return joints[_FACE:33, [0, 1, 3, 2]]
-
-
-def proposed_square(joints: Float32Array) -> Square:
-    """The square in which the pose network would rather look, given `Pose.joints`."""
-    hips, upwards = joints[33, :2], joints[34, :2] - joints[33, :2]
-    return Square(hips, 2.5 * float(np.linalg.norm(upwards)) + 1, angle_of(upwards))
+    return joints[FACE_JOINTS:33, [0, 1, 3, 2]]
 
 
 def may_be_limb(piece: Detection, person: Detection) -> bool:
@@ -398,12 +408,6 @@ def _set_hands(keypoints: Float32Array, hands: Sequence[Float32Array], width: in
         keypoints[HANDS[side]] = hands[index]
 
 
-def _square_of_hand(hand: Float32Array, least: float) -> Square:
-    points = hand[:, :2]
-    side = max(2 * float(np.ptp(points, axis=0).max()), least)
-    return Square((points.min(0) + points.max(0)) / 2, side, angle_of(points[9] - points[0]))
-
-
 def is_same_hand(hand: Float32Array, other: Float32Array) -> bool:
     """Whether the landmarks (21, 4) of two hands are about in the same places."""
     return bool(np.linalg.norm((hand - other)[:, :2], axis=1).mean() < 0.6 * size_of_hand(other))
@@ -419,124 +423,10 @@ def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[F
 def with_true_legs(joints: Float32Array, person: Detection, grid: tuple[int, int]) -> Float32Array:
     """Joints (22, 4) whose legs count as unseen where the silhouette goes on beyond them, or leaves the frame."""
     joints, reach = joints.copy(), reach_of(joints)
-    legs = _points(person.cells[::2, ::2] == _LEG_PART, replace(person, left=0, top=0)) * 2 + person.box[:2]
+    legs = points_of(person.cells[::2, ::2] == _LEG_PART, replace(person, left=0, top=0)) * 2 + person.box[:2]
     bones = np.linspace(joints[HIP:HEEL, :2], joints[KNEE:TOE, :2], 4).reshape(-1, 1, 2)
     if len(legs) and (np.linalg.norm(bones - legs, axis=2).min(0) > 0.6 * reach).mean() > 0.25:
         joints[KNEE:, 2] = 0
     if person.box[3] >= grid[0] - 1:
         joints[ANKLE:, 2] *= joints[ANKLE:, 1] < grid[0] - 0.6 * reach
     return joints
-
-
-def angle_of(upwards: Float32Array) -> float:
-    """The clockwise angle of a vector (x, y) from the top of the picture."""
-    return float(np.arctan2(upwards[0], -upwards[1]))
-
-
-def _points(mask: Mask, person: Detection) -> Float32Array:
-    return np.asarray(np.argwhere(mask)[:, ::-1] + person.box[:2], np.float32)
-
-
-def _pieces(person: Detection, parts: Sequence[int]) -> Iterator[Float32Array]:
-    """Yield the cells (n, 2), as x and y, of each connected piece of these parts, the largest first."""
-    numbers = imaging.components(has_values(person.cells, parts))
-    for index in np.argsort(-np.bincount(numbers.ravel())[1:]):
-        yield _points(numbers == index + 1, person)
-
-
-def _body_squares(person: Detection, head: Float32Array, grid: tuple[int, int]) -> list[Square]:
-    """Squares in which somebody may be upright, the likeliest first. head: its cells (n, 2)."""
-    size, height = max(person.cells.shape), 7.5 * float(np.sqrt(len(head)))
-    upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
-    if not len(head) or size < _TURNED * min(grid):
-        return [upright]
-    upwards = head.mean(0) - _points(person.silhouette, person).mean(0)
-    angle = float(np.rint(angle_of(upwards) / (np.pi / 2)) * np.pi / 2)
-    # The network expects the hips in the middle, even if they are outside the frame.
-    cut_off = Square(head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)]), height, angle)
-    is_cut_off = height > (1.15 if not angle and person.box[3] >= grid[0] - 1 else 1.5) * size
-    return [cut_off] * is_cut_off + [upright._replace(angle=angle)] + [upright] * (angle != 0)
-
-
-def _squares_at_wrists(keypoints: Float32Array) -> Iterator[tuple[int, Square]]:
-    """Yield the side and the square of the hand at each wrist, the more visible first."""
-    for side in sorted((0, 1), key=lambda side: -keypoints[WRIST + side, 2]):
-        elbow, wrist = keypoints[[ELBOW + side, WRIST + side], :2]
-        knuckles = keypoints[[PINKY + side, INDEX + side], :2].mean(0)
-        if keypoints[WRIST + side, 2] >= VISIBLE / 2:
-            yield side, Square(knuckles, 1.25 * reach_of(keypoints), angle_of(knuckles - 0.8 * wrist - 0.2 * elbow))
-
-
-def _squares_of_parts(person: Detection, grid: tuple[int, int]) -> Iterator[Square]:
-    """Yield the squares of up to two hands that the parts show, from left to right.
-
-    A hand points away from its arm, or else from the edge at which it enters the frame.
-    """
-    arms = _points(person.cells == _ARM_PART, person)
-    # Whoever shows neither head nor torso is a hand, whatever the parts say.
-    is_lone = has_values(person.cells, [*HEAD, _TORSO_AND_LEGS.start]).sum() < 0.1 * person.silhouette.sum()
-    parts = [_HAND_PART] if (person.cells == _HAND_PART).any() or not is_lone else range(1, FRINGE)
-    hands = [*islice(_pieces(person, parts), 2)]
-    for cells in sorted(hands, key=lambda cells: cells[:, 0].mean()):
-        centre, size = cells.mean(0), float(np.sqrt(len(cells)))
-        near = arms[np.linalg.norm(arms - centre, axis=1) < 1.5 * size]
-        if len(near) < 0.2 * len(cells) and (is_cut := ((cells < 2) | (cells + 2 >= grid[::-1])).any(1)).any():
-            near = cells[is_cut]
-        yield Square(centre, 2.6 * size, angle_of(centre - near.mean(0)) if len(near) else 0.0)
-
-
-def with_head(person: Detection) -> Detection:
-    """Give somebody who has no head one without a face, where their parts show one that is round."""
-    if person.head is not None or person.label != PERSON or person.is_hand:
-        return person
-    size = float(np.sqrt(person.silhouette.sum()))
-    is_head = imaging.smooth(has_values(person.cells, HEAD).astype(np.float32), min(4, 0.02 * size + 0.3)) > 0.5
-    count, numbers, stats, centres = cv2.connectedComponentsWithStats(is_head.view(np.uint8))
-    number = 1 + int(stats[1:, 4].argmax()) if count > 1 else 0
-    *_, width, height, area = stats[number]
-    if not number or area < max(3.0, 0.012 * size**2, 0.33 * max(width, height) ** 2):
-        return person
-    centre, radius = centres[number] + person.box[:2], max(0.45 * float(np.sqrt(area)), 0.1 * size)
-    body = _points(person.silhouette & ~is_head, person)[::4] - centre
-    down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
-    of_hair = float((person.cells[numbers == number] == HEAD[0]).mean())
-    # A large face that looks at the camera would have been found.
-    depth = max(4 * of_hair - 2.8, 1.0 if radius > _FACE_SIZE else -np.inf)
-    return replace(person, head=np.array([*centre, radius, *down, 0, 0, depth, -1, 0], np.float32))
-
-
-def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
-    """A head from the joints (n, 3) of the pose network, and the number of its cells."""
-    ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)
-    radius = float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))
-    down = unit(unit((mouth - eyes)[:2]) + unit((joints[_FACE : _FACE + 2].mean(0) - ears)[:2]))
-    sideways = ((joints[0] + eyes) / 2 - ears)[:2] / radius
-    sideways /= max(1.0, float(np.linalg.norm(sideways)))
-    # Whoever faces the camera has their left ear on the right.
-    right = (joints[7] - joints[8])[:2]
-    depth = -np.sign(right[0] * down[1] - right[1] * down[0]) * np.sqrt(max(0.0, 1 - sideways @ sideways))
-    return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, sideways, depth].tolist())
-
-
-def _head_of_profile(points: Float32Array, radius: float) -> Head:
-    """A head without an expression, from the points (6, 2) of `LandmarkEstimator.faces`."""
-    eyes, nose, mouth, ears = points[:2].mean(0), points[2], points[3], points[4:].mean(0)
-    down = unit(unit(mouth - eyes) + np.array([0, 1]))  # these points are rough
-    right = np.array([down[1], -down[0]])
-    turn = np.arctan2(1.5 * (nose - ears) @ right, np.linalg.norm(points[5] - points[4]))
-    centre = eyes - 0.75 * radius * np.sin(turn) * right
-    return Head(*np.r_[centre, radius, down, np.sin(turn) * right, -np.cos(turn)].tolist())
-
-
-def _head_of_face(face: Float32Array) -> Head:
-    """A head from the landmarks (468, 3) of its face."""
-
-    def distance(one: int, two: int) -> float:
-        return float(np.linalg.norm(face[one] - face[two]))
-
-    right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
-    lids = (distance(159, 145) / distance(33, 133) + distance(386, 374) / distance(362, 263)) / 2
-    # The steps are coarse, so that the resting shape of eyes and lips is lost.
-    eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
-    centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
-    return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), ahead, eyes, mouth].tolist())

@@ -11,7 +11,8 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import BODY, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
-from .landmarks import hull_of, with_head
+from .heads import with_head
+from .landmarks import hull_of
 
 _HAND = 1 + BODY_PARTS.index("hand")
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii

@@ -82,7 +82,7 @@ class StandIn:
             clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
             figures, scale = list[Figure](), len(picture) / len(hidden)
             for person, outfit in people:
-                (cloth := clothes[person.number]).advance(person, flow)
+                (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
                 figures.append(Figure(person, [*layers]))

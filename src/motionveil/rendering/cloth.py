@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import Float32Array, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.motion import warped
 from .layers import Window, blurred, lit, slopes
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
+_SETTLING = 0.25  # seconds over which a waist is averaged
+_LEG = 1 + BODY_PARTS.index("leg")
 
 
 def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
@@ -34,15 +37,50 @@ def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
     return levels
 
 
+class Waist(NamedTuple):
+    """What the parts of a silhouette say of its trousers. Places are x + iy, in cells.
+
+    Attributes:
+        centre: Of the silhouette.
+        share: Of legs in it.
+        axis: From the centre of the rest to that of the legs.
+    """
+
+    centre: complex
+    share: float
+    axis: complex
+
+    @classmethod
+    def of(cls, person: Silhouette) -> Waist:
+        """That of a single frame."""
+        top, legs = (cv2.moments(person.shares * ((person.parts == _LEG) == each)) for each in (False, True))
+        above, below = (complex(each["m10"], each["m01"]) / (each["m00"] or 1) for each in (top, legs))
+        share = legs["m00"] / (top["m00"] + legs["m00"] or 1)
+        return cls(complex(*person.box[:2]) + above + share * (below - above), share, below - above)
+
+    @property
+    def middle(self) -> complex:
+        return self.centre + (1 - 2 * self.share) * self.axis
+
+    def after(self, last: Waist, memory: float) -> Waist:
+        """The mean with an earlier one of this weight. Parts change from one keyframe to the next; clothes do not."""
+        now, then = (weight * each.share * (1 - each.share) for each, weight in ((self, 1 - memory), (last, memory)))
+        axis = (now * self.axis + then * last.axis) / (now + then) if now + then else 1j
+        return Waist(self.centre, self.share + memory * (last.share - self.share), axis)
+
+
 class Cloth:
-    """Where a texture lies on one person. Call `advance` once per frame."""
+    """Where a texture and a waist lie on one person. Call `advance` once per frame."""
 
     def __init__(self, texture: Sequence[UInt8Array], person: Silhouette) -> None:
         self._texture, self._grid, self._size = texture, person.grid, 0.0
         self._offsets = np.zeros((1, 1, 2), np.float32)  # from each place to that in the texture, in cells
+        self.waist, self._time = Waist.of(person), -np.inf
 
-    def advance(self, person: Silhouette, flow: Float32Array | None) -> None:
-        """Move the texture by the flow (h, w, 2) to the previous frame."""
+    def advance(self, person: Silhouette, flow: Float32Array | None, time: float) -> None:
+        """Move the texture by the flow (h, w, 2) to the previous frame. time: in seconds."""
+        memory = float(np.exp((self._time - time) / _SETTLING)) if flow is not None and time > self._time else 0.0
+        self.waist, self._time = Waist.of(person).after(self.waist, memory), time
         size, (rows, columns) = float(np.sqrt(person.shares.sum())), self._grid
         self._size = self._size if 0.4 * size < self._size < 2.5 * size else size
         if flow is None:

@@ -35,7 +35,7 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
-from .cloth import Cloth
+from .cloth import Cloth, Waist
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
 
@@ -115,7 +115,7 @@ def layers_of(
     if head is not None:
         yield heads.layer(head, scale)
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
-        _, elbow, wrist, knuckles = side.arm
+        _, elbow, wrist, _ = side.arm
         forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
         if side.hand is not None:
             forearm = forearm if side.opacity else _forearm(side.hand, person)
@@ -124,8 +124,7 @@ def layers_of(
                 layer = _merging(layer if _is_bare(person) else _in_sleeve(layer, forearm, outfit.top), side.hand)
             yield layer
         elif side.opacity:
-            mitten = pose.stroke([wrist, knuckles], (0.095, 0.11)), pose.stroke([wrist, side.thumb], (0.08, 0.05))
-            yield limbs([[forearm, *mitten]], SKIN, scale, (24, 72))._replace(opacity=side.opacity)
+            yield limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))._replace(opacity=side.opacity)
 
 
 def _points(keypoints: Float32Array) -> list[complex]:
@@ -144,6 +143,18 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     arm[1] += ((arm[0] + wrist) / 2 - arm[1]) * min(max(abs(wrist - arm[1]) / reach - _FOREARM, 0.0), 1.0)
     count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
     return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, [at[each // 2] for each in joints], count)
+
+
+def _mitten(side: _Side, pose: _Pose) -> list[Stroke]:
+    """A hand whose fingers are unknown. The joints end at the knuckles, so that it would look like a stump."""
+    _, elbow, wrist, knuckles = side.arm
+    along = knuckles - wrist + 0.1 * (wrist - elbow)
+    along = direction(along) * min(max(abs(along), 0.22 * pose.reach), 0.36 * pose.reach)
+    across = min(max(2 * ((side.thumb - knuckles) / (along or 1)).imag, -0.55), 0.55)
+    return [
+        pose.stroke([wrist, wrist + 0.65 * along, wrist + 1.15 * along], (0.095, 0.13, 0.095)),
+        pose.stroke([wrist + 0.2 * along, wrist + complex(0.7, across) * along], (0.08, 0.045)),
+    ]
 
 
 def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
@@ -226,7 +237,7 @@ def _body(
             arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
             shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        _add_trousers(colours, part([_LEG]), whole, outfit, window)
+        _add_trousers(colours, cloth.waist, outfit, window)
     if pose.sides:
         # Limbs without joints stay as the silhouette has them.
         unseen = [_LEG] * any(side.seen < 3 for side in pose.sides)
@@ -274,20 +285,17 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
     return above
 
 
-def _add_trousers(colours: UInt8Array, legs: UInt8Array, whole: UInt8Array, outfit: Outfit, window: Window) -> None:
-    """Paint trousers with a straight waist onto about as much of a silhouette as the mask of its legs has."""
-    top, bottom = cv2.moments(cv2.subtract(whole, legs)), cv2.moments(legs)
-    share = bottom["m00"] / (top["m00"] + bottom["m00"] + 1e-6)
+def _add_trousers(colours: UInt8Array, waist: Waist, outfit: Outfit, window: Window) -> None:
+    """Paint trousers below a straight waist."""
+    share = waist.share
     # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
     upper, lower = (
         [np.interp(share, limits, pair) for pair in zip(*outfit, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))
     )
     colours[:] = upper
     if 0.05 < share < 0.95:
-        above, below = (complex(each["m10"], each["m01"]) / each["m00"] for each in (top, bottom))
-        waist, down = below + share * (above - below), direction(below - above)
-        corners = (waist + 2 * max(window.shape) * down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j))
-        window.fill(colours, [window.origin + each / window.scale for each in corners], lower)
+        down = 2 * max(window.shape) / window.scale * direction(waist.axis)
+        window.fill(colours, [waist.middle + down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j)], lower)
 
 
 def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:

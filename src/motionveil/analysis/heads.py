@@ -1,0 +1,74 @@
+"""The place, size and turn of a head: from body parts, from joints, from a profile, or from a face."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from .. import imaging
+from .._core.types import Float32Array
+from ..scene.keypoints import Head, unit
+from ..scene.scene import HEAD, PERSON, Detection, has_values
+from .squares import points_of
+
+FACE_SIZE = 24  # in pixels, from which faces get landmarks
+FACE_JOINTS = 11  # the number of joints of the pose network that lie in the face
+
+
+def with_head(person: Detection) -> Detection:
+    """Give somebody who has no head one without a face, where their parts show one that is round."""
+    if person.head is not None or person.label != PERSON or person.is_hand:
+        return person
+    size = float(np.sqrt(person.silhouette.sum()))
+    is_head = imaging.smooth(has_values(person.cells, HEAD).astype(np.float32), min(4, 0.02 * size + 0.3)) > 0.5
+    count, numbers, stats, centres = cv2.connectedComponentsWithStats(is_head.view(np.uint8))
+    number = 1 + int(stats[1:, 4].argmax()) if count > 1 else 0
+    *_, width, height, area = stats[number]
+    if not number or area < max(3.0, 0.012 * size**2, 0.33 * max(width, height) ** 2):
+        return person
+    centre, radius = centres[number] + person.box[:2], max(0.45 * float(np.sqrt(area)), 0.1 * size)
+    body = points_of(person.silhouette & ~is_head, person)[::4] - centre
+    down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
+    of_hair = float((person.cells[numbers == number] == HEAD[0]).mean())
+    # A large face that looks at the camera would have been found.
+    depth = max(4 * of_hair - 2.8, 1.0 if radius > FACE_SIZE else -np.inf)
+    return replace(person, head=np.array([*centre, radius, *down, 0, 0, depth, -1, 0], np.float32))
+
+
+def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
+    """A head from the joints (n, 3) of the pose network, and the number of its cells."""
+    ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)
+    radius = float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))
+    down = unit(unit((mouth - eyes)[:2]) + unit((joints[FACE_JOINTS : FACE_JOINTS + 2].mean(0) - ears)[:2]))
+    sideways = ((joints[0] + eyes) / 2 - ears)[:2] / radius
+    sideways /= max(1.0, float(np.linalg.norm(sideways)))
+    # Whoever faces the camera has their left ear on the right.
+    right = (joints[7] - joints[8])[:2]
+    depth = -np.sign(right[0] * down[1] - right[1] * down[0]) * np.sqrt(max(0.0, 1 - sideways @ sideways))
+    return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, sideways, depth].tolist())
+
+
+def head_of_profile(points: Float32Array, radius: float) -> Head:
+    """A head without an expression, from the points (6, 2) of `LandmarkEstimator.faces`."""
+    eyes, nose, mouth, ears = points[:2].mean(0), points[2], points[3], points[4:].mean(0)
+    down = unit(unit(mouth - eyes) + np.array([0, 1]))  # these points are rough
+    right = np.array([down[1], -down[0]])
+    turn = np.arctan2(1.5 * (nose - ears) @ right, np.linalg.norm(points[5] - points[4]))
+    centre = eyes - 0.75 * radius * np.sin(turn) * right
+    return Head(*np.r_[centre, radius, down, np.sin(turn) * right, -np.cos(turn)].tolist())
+
+
+def head_of_face(face: Float32Array) -> Head:
+    """A head from the landmarks (468, 3) of its face."""
+
+    def distance(one: int, two: int) -> float:
+        return float(np.linalg.norm(face[one] - face[two]))
+
+    right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
+    lids = (distance(159, 145) / distance(33, 133) + distance(386, 374) / distance(362, 263)) / 2
+    # The steps are coarse, so that the resting shape of eyes and lips is lost.
+    eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
+    centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
+    return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), ahead, eyes, mouth].tolist())
