@@ -8,10 +8,11 @@ import pytest
 from motionveil._core.types import BODY_PARTS, Float32Array, UInt8Array
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.opinion import Opinion
+from motionveil.analysis.squares import body_squares
 from motionveil.networks.dinov2 import PersonMaps
 from motionveil.networks.landmarks import LandmarkEstimator, Pose, Square, _on_peaks
 from motionveil.scene.frames import scene_frames
-from motionveil.scene.keypoints import KEYPOINTS
+from motionveil.scene.keypoints import KEYPOINTS, Head
 from motionveil.scene.scene import Detection, Keyframe
 
 GRID = (200, 200)
@@ -73,3 +74,9 @@ def test_a_keyframe_has_no_veto_on_what_has_left_it() -> None:
     assert opinion.alone[:50].all()
     assert not opinion.alone[50:].any()
     assert not empty.alone.any()
+
+
+def test_the_square_of_somebody_seen_from_the_waist_up_is_centred_on_their_hips() -> None:
+    trunk = Detection(60, 20, np.full((180, 80), 1 + BODY_PARTS.index("torso"), np.uint8), 0.9)
+    cells, face = np.tile(np.array([100, 40], np.float32), (1100, 1)), Head(100, 40, 16, 0, 1, 0, 0, -1)
+    assert body_squares(trunk, cells, GRID, face)[0].centre == pytest.approx((100, 40 + 8 * face.radius), abs=8)

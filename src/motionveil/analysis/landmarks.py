@@ -58,7 +58,6 @@ _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a he
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
 _SURE_HAND = 0.95  # confidence of a hand that needs no confirmation by a second look
 _FOLLOWED = 0.9  # least confidence of a hand that nothing but its last place points to
-_PAINT = 90, 90, 90
 _FACE_PART, _HAND_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
@@ -297,20 +296,10 @@ class Finder:
         _set_hands(keypoints, hands, self.grid[1])
         for side, square in squares.items():
             if square.side * self.scale >= 2.5 * _HAND_SIZE and not keypoints[HANDS[side]].any():
-                hand = self._hand_besides(keypoints[HANDS[1 - side]], square)
-                if hand is not None and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
+                hand, other = self._hand(square), keypoints[HANDS[1 - side]]
+                is_own = hand is not None and not (other.any() and is_same_hand(hand, other))
+                if hand is not None and is_own and self._share_on(hand, person, round(size_of_hand(hand))) >= _FITTING:
                     keypoints[HANDS[side]] = hand
-
-    def _hand_besides(self, other: Float32Array, square: Square) -> Float32Array | None:
-        """Like `_hand`, but never another (21, 4). If the two touch, that one is painted over for a second look."""
-        hand = self._hand(square)
-        is_near = other.any() and np.linalg.norm(other[:, :2].mean(0) - square.centre) < square.side / 3
-        if is_near and (hand is None or is_same_hand(hand, other)):
-            image, outline = self.image.copy(), cv2.convexHull(np.rint(self.scale * other[:, :2]).astype(np.int32))
-            cv2.fillConvexPoly(image, outline, _PAINT)
-            cv2.polylines(image, [outline], True, _PAINT, 1 + int(0.2 * self.scale * size_of_hand(other)))
-            hand = replace(self, image=image)._hand(square, _FOLLOWED)
-        return None if hand is None or is_same_hand(hand, other) else hand
 
     def _enlarged(self, square: Square) -> Square:
         return Square((square.centre + 0.5) * self.scale - 0.5, square.side * self.scale, square.angle)

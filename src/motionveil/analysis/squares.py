@@ -25,7 +25,7 @@ def body_squares(person: Detection, head: Float32Array, grid: tuple[int, int], f
     size, height = max(person.cells.shape), 7.5 * float(np.sqrt(len(head)))
     if face is not None and (person.cells == _LEG).sum() < _WHOLE * person.silhouette.sum():
         # In too small a square, the network folds a whole body into the trunk. In too large a one, it sees no detail.
-        height = max(height, min(_BODY * face.radius, size / _FILLED))
+        height = max(height, min(_BODY * float(face.radius), size / _FILLED))
     upright = Square(np.reshape(person.box, (2, 2)).mean(0), 1.25 * size)
     if not len(head) or size < _TURNED * min(grid):
         return [upright]

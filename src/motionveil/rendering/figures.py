@@ -304,14 +304,14 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     kept: what stays in any case. It is painted over.
     """
     (one, two), (neck, hips), stroke = pose.sides, pose.spine, pose.stroke
-    strokes = [stroke([one.arm[0], 1.1 * neck - 0.1 * hips, two.arm[0]], [0.22] * 3)]
+    strokes = [stroke([one.arm[0], 1.14 * neck - 0.14 * hips, two.arm[0]], [0.22] * 3)]
     strokes.append(stroke([0.8 * neck + 0.2 * hips, hips], (0.5, 0.5)))
     if max(one.seen, two.seen) < 2:  # the hips are a guess then, and the torso may go on
         strokes.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
     for side in pose.sides:
         radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
         strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))
-        strokes.append(stroke(side.arm[:2], (0.26, 0.19)) if side.opacity else stroke(side.arm, [0.33] * 4))
+        strokes.append(stroke(side.arm[:2], (0.23, 0.19)) if side.opacity else stroke(side.arm, [0.33] * 4))
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
     envelope = window.paint(kept, [*(stroke(arm[1:], (0.3, 0.35, 0.45), 0) for arm in arms), *strokes])
     # Between keyframes, the two views of a fast leg do not overlap.
@@ -323,7 +323,7 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     if room := np.interp(share, (0.5, 0.65, 0.85), (3, 0.5, 0)) * pose.reach * window.scale:
         envelope[distance_transform(envelope < 128) < room] = 255
     shape = cv2.min(shape, envelope)
-    return window.paint(shape, (stroke(arm[:2], (0.2, 0.17)) for arm in arms))
+    return window.paint(shape, (stroke([0.85 * arm[0] + 0.15 * arm[1], arm[1]], (0.18, 0.17)) for arm in arms))
 
 
 def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> None:

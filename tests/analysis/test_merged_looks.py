@@ -1,0 +1,31 @@
+"""Two views of somebody add up to their cover, but to one figure."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from motionveil.analysis.people import _merged
+from motionveil.analysis.refinement import Summary, carried, summarise
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.scene import Detection, Keyframe
+
+from .test_smoothing import TORSO
+
+
+def body(left: int, width: int) -> Detection:
+    return Detection(left, 20, np.full((60, width), TORSO, np.uint8), 0.6, track=1)
+
+
+def test_a_look_that_takes_two_people_for_one_draws_neither_twice() -> None:
+    one, two = _merged([body(10, 20), body(30, 20)], [body(5, 45)])
+    assert one.within(two.box).all()
+    assert (one.silhouette.sum(), two.silhouette.sum()) == (25 * 60, 20 * 60)
+
+
+def test_a_gap_is_covered_from_both_ends_and_drawn_from_the_nearer() -> None:
+    empty = Keyframe(0, (0.0,), np.zeros((1, 20, 20, 2), np.float32), np.zeros((200, 200), bool))
+    found, summaries, tuning = [(body(10, 80),), (), (), (body(40, 20),)], dict[int, Summary](), Tuning()
+    keyframes = (replace(empty, index=index, times=(0.2 * index,), detections=each) for index, each in enumerate(found))
+    forwards = [*carried([*summarise(keyframes, summaries, tuning)], summaries, tuning)]
+    (late,) = [*carried(forwards[::-1], summaries, tuning, backwards=True)][1].detections
+    assert (np.count_nonzero(late.cells), late.silhouette.sum()) == (80 * 60, 20 * 60)
