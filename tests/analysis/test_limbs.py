@@ -6,7 +6,7 @@ import numpy as np
 
 from motionveil.analysis.limbs import with_calm_limbs
 from motionveil.scene.frames import Subject
-from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HIP, WRIST
+from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, WRIST
 from motionveil.scene.scene import FRINGE, Detection, Keyframe
 
 from .test_persistence import walker
@@ -45,3 +45,10 @@ def test_legs_do_not_cross_between_keyframes_if_only_their_names_do() -> None:
     keypoints[legs] = keypoints[legs ^ 1]
     between = Subject([walker(), replace(walker(), keypoints=keypoints)], [0.5, 0.5]).keypoints()
     assert np.allclose(np.array(between)[ANKLE : ANKLE + 2, 0], (55, 85))
+
+
+def test_a_wrist_is_not_outvoted_by_guesses_nor_at_its_hand() -> None:
+    keypoints = np.array(reaching().keypoints)
+    keypoints[HANDS[0]] = 190, 50, 1, 0
+    for other, now in ((walker(wrist=0), reaching()), (walker(), replace(reaching(), keypoints=keypoints))):
+        assert np.array(calmed([other, other, now, other, other]).keypoints)[WRIST, 0] > 189

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.people import _merged
 from motionveil.analysis.refinement import Summary, carried, summarise
 from motionveil.analysis.tuning import Tuning
@@ -28,4 +29,10 @@ def test_a_gap_is_covered_from_both_ends_and_drawn_from_the_nearer() -> None:
     keyframes = (replace(empty, index=index, times=(0.2 * index,), detections=each) for index, each in enumerate(found))
     forwards = [*carried([*summarise(keyframes, summaries, tuning)], summaries, tuning)]
     (late,) = [*carried(forwards[::-1], summaries, tuning, backwards=True)][1].detections
-    assert (np.count_nonzero(late.cells), late.silhouette.sum()) == (80 * 60, 20 * 60)
+    assert ((late.cells > 0).sum(), late.silhouette.sum()) == (80 * 60, 20 * 60)
+
+
+def test_a_hand_in_front_of_somebody_else_stays_a_hand() -> None:
+    both, hand = body(5, 45), 1 + BODY_PARTS.index("hand")
+    both.cells[:10, -10:] = hand
+    assert (_merged([body(10, 20), body(30, 20)], [both])[0].cells == hand).sum() == 100

@@ -14,14 +14,14 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array
-from ..scene.keypoints import BODY, ELBOW, FAINT, HIP, KNEE, reach_of, with_sides_of
+from ..scene.keypoints import BODY, ELBOW, FAINT, HANDS, HIP, KNEE, reach_of, with_sides_of
 from ..scene.motion import displacements, flow_at
 from ..scene.scene import FRINGE, Detection, Keyframe, cropped, united, whole
 from .context import with_context
 
 _SECONDS, _KEYFRAMES = 0.42, 2  # before and after, at most
 # A vote loses a factor of e for each of these. Flow lags behind a fast limb, so that has only its own vote.
-_AGE, _TRAVEL, _OUTSIDE = 0.25, 0.2, 0.1  # seconds; upper arms that flow moves it; and that it is off the silhouette
+_AGE, _TRAVEL, _MISFIT = 0.25, 0.2, 0.1  # seconds; upper arms that flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _WIDTH = 0.36  # of a limb, in upper arms
 _LIMBS = [slice(start + side, stop, 2) for start, stop in ((ELBOW, HIP), (KNEE, BODY.stop)) for side in (0, 1)]
@@ -43,7 +43,7 @@ class _Step(NamedTuple):
 
 
 def with_calm_limbs(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
-    """Yield keyframes whose elbows, wrists, knees and feet are where most votes put them. No cover is lost."""
+    """Yield keyframes whose elbows, wrists, knees and feet are where most votes put them."""
     for (_, keyframe, _), near in with_context(map(_Step.of, keyframes), _SECONDS):
         index = [each.keyframe for each in near].index(keyframe)
         people = (
@@ -61,26 +61,36 @@ def _votes(person: Detection, near: Sequence[_Step], index: int) -> Iterator[Flo
         other = next((each for each in keyframe.detections if each.track == person.track and each.has_joints), None)
         steps = near[start + 1 : index + 1] or near[start:index:-1]
         if other is not None and all(each.flows for each in steps):
-            points = first = with_sides_of(np.array(other.keypoints), own)[BODY, :2]
+            joints = with_sides_of(np.array(other.keypoints), own)[BODY]
+            points, age = joints[:, :2], abs(time - near[index].time)
             for step in steps:
                 points = points + flow_at(step.flows[start > index], points, keyframe.grid)
-            travel = np.linalg.norm(points - first, axis=1) / reach_of(own)
-            yield np.column_stack([points, -travel / _TRAVEL - abs(time - near[index].time) / _AGE])
+            travel = np.linalg.norm(points - joints[:, :2], axis=1) / reach_of(own)
+            yield np.column_stack([points, 2 * np.log(joints[:, 2].clip(0.05)) - travel / _TRAVEL - age / _AGE])
 
 
 def _elected(person: Detection, votes: Sequence[Float32Array], grid: tuple[int, int]) -> Detection:
-    """Somebody whose limbs are at the mean of the votes around the densest one. Their old places stay covered."""
+    """Somebody whose limbs are at the mean of the votes around the densest one. Their old places join the fringe."""
     keypoints, former = np.array(person.keypoints), np.zeros(grid, np.uint8)
-    reach, outside = reach_of(keypoints), imaging.distance_transform(~person.silhouette_in(whole(grid)))
+    reach = reach_of(keypoints)
     for limb in _LIMBS:
         points, logs = np.split(np.stack(votes)[:, limb], [2], 2)
-        columns, rows = np.rint(points[:, :3]).astype(int).clip(0, np.array(grid[::-1]) - 1).T
-        # Silhouettes often lack an arm, but seldom a leg.
-        misfits = outside[rows, columns].clip(max=reach).mean(0) / (_OUTSIDE * reach) * (limb.start >= KNEE)
+        misfits = _misfits(points, limb, person) / (_MISFIT * reach)
         apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
         support = np.exp(logs[:, :2].mean((1, 2)) - misfits.clip(max=3) - apart**2)
         old = keypoints[limb.start - 2 : limb.stop : 2].copy()
         keypoints[limb, :2] = np.average(points, 0, support[support.sum(1).argmax()])
-        if old[2, 2] >= FAINT and abs(keypoints[limb] - old[1:]).max() > _WIDTH / 4 * reach:
-            cv2.polylines(former, [np.rint(old[:, :2]).astype(np.int32)], False, FRINGE, int(_WIDTH * reach) + 1)
+        if old[2, 2] >= 0.9 * FAINT and abs(keypoints[limb] - old[1:]).max() > _WIDTH / 4 * reach:
+            cv2.polylines(former, [np.rint(old[:, :2]).astype(np.int32)], False, FRINGE, int(_WIDTH * reach) + 3)
     return united(replace(person, keypoints=keypoints), cropped(former, whole(grid), 0) or person)
+
+
+def _misfits(points: Float32Array, limb: slice, person: Detection) -> Float32Array:
+    """The cells by which votes (n, joints, 2) for a leg miss the silhouette, or those for an arm its hand, if known."""
+    if limb.start < KNEE:  # silhouettes often lack an arm
+        hand = np.array(person.keypoints)[HANDS[limb.start % 2]]
+        return np.asarray(np.linalg.norm(points[:, 1] - hand[0, :2], axis=1) * hand.any())
+    places = np.rint(points[:, :3] - person.box[:2]).astype(int)
+    inside = places.clip(0, np.array(person.cells.shape[::-1]) - 1)
+    distances = imaging.distance_transform(~person.silhouette)[inside[..., 1], inside[..., 0]].clip(max=9_999)
+    return np.asarray((distances + np.linalg.norm(places - inside, axis=2)).mean(1))

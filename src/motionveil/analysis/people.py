@@ -403,8 +403,9 @@ def _giving_way(person: Detection, others: Iterable[Detection]) -> Detection:
     """Somebody whose silhouette leaves out those of others. A look that takes two for one would draw one twice."""
     cells = person.cells.copy()
     for other in others:
-        is_only_head = has_values(cells, HEAD) & ~has_values(other.within(person.box), HEAD)
-        cells[person.silhouette & other.silhouette_in(person.box) & ~is_only_head] = FRINGE
+        # Faces and hands must stay covered if only these are hidden.
+        stays = has_values(cells, [*HEAD, 1 + _ARMS[0]]) & (cells != other.within(person.box))
+        cells[person.silhouette & other.silhouette_in(person.box) & ~stays] = FRINGE
     return replace(person, cells=cells)
 
 
