@@ -328,7 +328,11 @@ class Finder:
         iou = (mixed & own).sum() / (mixed | own).sum()
         # It refines the outline. It knows neither wide clothes nor close-ups, so it takes nothing from the inside.
         mixed |= imaging.distance_transform(own) > 0.04 * np.sqrt(own.sum())
-        found = cropped(imaging.nearest_values(cells * own) * mixed, box, person.score)
+        parts = imaging.nearest_values(cells * own) * mixed
+        if (cells == _LEG_PART).sum() < _LEGS * own.sum() and body_of(pose.joints)[ANKLE:, 2].max() < VISIBLE:
+            below = parts[imaging.box_of(own, 2)[0].stop :]  # it continues a trunk through the table in front of it
+            below[(below > 0) & ~has_values(below, [*HEAD, _HAND_PART])] = FRINGE
+        found = cropped(parts, box, person.score)
         return (person, 0.0) if found is None else (united(person.as_fringe(), found), iou)
 
     def _with_face(self, head: Head) -> Head:

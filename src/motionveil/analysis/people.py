@@ -53,6 +53,7 @@ _MISSED = 4  # patches of such a person in the frames before and after, from whi
 _FAINT = 0.3  # bound from which a cell beside somebody uncertain is covered
 _APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
 _RIM = 0.4  # patches by which DINOv2 errs at outlines
+_OVERLAP = 0.1  # by which the outlines of two looks differ, relative to the root of their area
 _ARMS = [BODY_PARTS.index(name) for name in ("hand", "arm")]
 _THIN = 0.05  # the height of a ridge of their cosine, and the bound of DINOv2, from which a cell is covered
 _CLOSE_UP = 0.5  # root of the area of somebody whose arms are not thin, relative to the short side
@@ -401,11 +402,12 @@ def _merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Det
 
 def _giving_way(person: Detection, others: Iterable[Detection]) -> Detection:
     """Somebody whose silhouette leaves out those of others. A look that takes two for one would draw one twice."""
-    cells = person.cells.copy()
-    for other in others:
+    cells, rim = person.cells.copy(), _OVERLAP * np.sqrt(person.silhouette.sum())
+    for other in (each for each in others if shared_cells(each, person)):
         # Faces and hands must stay covered if only these are hidden.
         stays = has_values(cells, [*HEAD, 1 + _ARMS[0]]) & (cells != other.within(person.box))
-        cells[person.silhouette & other.silhouette_in(person.box) & ~stays] = FRINGE
+        is_near = imaging.distance_transform(~other.silhouette_in(person.box)) <= rim
+        cells[person.silhouette & is_near & ~stays] = FRINGE
     return replace(person, cells=cells)
 
 

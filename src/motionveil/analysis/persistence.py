@@ -67,6 +67,7 @@ class _Witness(NamedTuple):
     centre: Float32Array  # of the silhouette
     rows: int  # of the grid
     is_mirrored: bool  # whether left and right have been exchanged an odd number of times so far
+    others: Sequence[Detection]  # in the same keyframe
     evidence: float = 0.0
 
 
@@ -116,7 +117,8 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> It
             if (moments := cv2.moments(person.silhouette.view(np.uint8)))["m00"]:
                 centre = np.array([moments["m10"], moments["m01"]]) / moments["m00"] + person.box[:2]
                 last = before.get(person.track)
-                now = _Witness(time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last))
+                others = [each for each in keyframe.detections if each is not person]
+                now = _Witness(time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last), others)
                 witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe))
         yield _Weighed(time, keyframe, witnesses)
 
@@ -323,6 +325,8 @@ def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> De
     lasts = holds(evidence, index, cost)
     nearest = sorted((each for each in track if each.evidence > _ALONE), key=lambda each: abs(each.time - now.time))
     known = next((each for each in nearest if _head_of(each).eyes >= 0), None)
+    if known and not has_face(now.person) and _is_taken(known, now):
+        return replace(now.person, head=None)
     # From the best to the worst: a face, the head that landmarks showed at another time, and guesses from the parts.
     heads = [own if has_face(now.person) and own and (not known or _are_alike(own, _head_of(known))) else None]
     heads += [known and _carried(known, now, own if is_steady else None)]
@@ -330,6 +334,14 @@ def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> De
         heads += [own if is_steady else None, *(_carried(each, now, None) for each in nearest[:1])]
     head = next(filter(None, heads), None)
     return within_frame(replace(now.person, head=None if head is None else np.array(head, np.float32)))
+
+
+def _is_taken(then: _Witness, now: _Witness) -> bool:
+    """Whether somebody has stayed, and another figure has a face where theirs was. It is theirs, or it hides theirs."""
+    head = _head_of(then)
+    faces = (Head(*each.head.tolist()) for each in now.others if each.number and each.head is not None)
+    is_there = any(each.eyes >= 0 and np.hypot(each.x - head.x, each.y - head.y) < head.radius for each in faces)
+    return is_there and bool(np.linalg.norm(now.centre - then.centre) < 3 * head.radius)
 
 
 def _head_of(witness: _Witness) -> Head:

@@ -39,6 +39,7 @@ from .tracking import hides, similarity
 from .tuning import Tuning
 
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
+_CERTAIN = 0.65  # score from which a single sighting gets a figure
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -58,6 +59,7 @@ class Summary:
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
+    is_missed: bool = False  # whether a later keyframe of its shot lacks it
     number: int = 0  # see `Detection.number`
 
     @property
@@ -77,6 +79,11 @@ class Summary:
 
     def is_convincing(self, tuning: Tuning) -> bool:
         return self.score >= tuning.convincing
+
+    @property
+    def is_glimpse(self) -> bool:
+        """Whether it is uncertain, and seen just once in the middle of a shot. That is mostly a shadow or a thing."""
+        return self.start == self.end and self.is_missed and self.last_index > self.shot and self.score < _CERTAIN
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
         """What splits off somebody for one keyframe, or for a moment without their landmarks, gets no figure."""
@@ -111,6 +118,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
                 summary.histogram = weighted if summary.histogram is None else summary.histogram + weighted
         for each in before.detections if before else ():
             if each.track in summaries and summaries[each.track].last_index < keyframe.index:
+                summaries[each.track].is_missed = True
                 for other in (other for other in keyframe.detections if hides(other, each, tuning)):
                     summaries[each.track].contacts.setdefault(other.track, keyframe.time)
                     summaries[each.track].occluded.add(summaries[each.track].end)
@@ -154,7 +162,8 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
     people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
-    for number, person in enumerate((each for each in people if not each.is_fragment(resolved, tuning)), 1):
+    drawn = (each for each in people if not (each.is_glimpse or each.is_fragment(resolved, tuning)))
+    for number, person in enumerate(drawn, 1):
         person.number = number
     return resolved
 
@@ -349,7 +358,9 @@ def doubts_of(
     """
     boundaries, scale = {time for shot in shots for time in shot}, np.tile(np.divide(size, grid)[::-1], 2)
     doubts = []
-    for person in (each for each in dict.fromkeys(summaries) if each.number):
+    for person in dict.fromkeys(summaries):
+        if not (person.number or (person.label == PERSON and person.is_glimpse and person.is_convincing(tuning))):
+            continue
         pauses = (one[1] for one, two in pairwise(person.runs) if two[0].time - one[1].time > tuning.gap_seconds)
         events = {person.runs[0][0]: "appears"} | dict.fromkeys([*pauses, person.runs[-1][1]], "vanishes")
         for (time, box), event in events.items():
@@ -358,5 +369,6 @@ def doubts_of(
             if is_inside and time not in boundaries and not is_behind:
                 left, top, right, bottom = np.rint(box * scale).astype(int).tolist()
                 place = left, top, right - left, bottom - top
-                doubts.append(Doubt(time, place, f"person {person.number} {event}", person.number))
+                message = f"person {person.number} {event}" if person.number else "possible person, detected only once"
+                doubts.append(Doubt(time, place, message, person.number or None))
     return sorted(doubts, key=lambda doubt: -doubt.box[2] * doubt.box[3])

@@ -15,7 +15,7 @@ from ..scene.scene import FRINGE, HEAD, Detection, has_values
 
 _TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
 _BODY = 22.0  # side of the square around a body, in radii of its head
-_FILLED = 0.3  # least share of that side that somebody in close-up should fill
+_FILLED = 0.42  # least share of that side that somebody in close-up should fill
 _WHOLE = 0.25  # share of legs from which somebody's outline tells their size better than their face
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 

@@ -17,6 +17,7 @@ from .cover import cells_of
 from .inpainting import inpainted, inpainted_along_edges
 
 _SIDE = 720  # the largest short side of a plate, in pixels
+_FULL = 0.95, 0.99  # covered shares of a frame between which the rest ceases to tell anything about the background
 _GREY = 115.0  # of frames that are covered completely
 _SAME, _OTHER = 14.0, 30.0  # differences around the cover up to which a plate is trusted, and from which it is not
 _STILL = 0.012  # largest motion of the background per frame, relative to the short side
@@ -173,7 +174,8 @@ class CleanPlate:
 def _steady(filled: UInt8Array, last: UInt8Array, hidden: Mask) -> None:
     """Mix the last filling into this one, deep inside the cells that were filled in both."""
     depth = imaging.distance_transform(hidden[::4, ::4]).clip(1, 5) - 1
-    share = imaging.resize_map(depth * np.float32(_INERTIA / 4), filled.shape)
+    inertia = np.interp(hidden.mean(), _FULL, (_INERTIA, 1))
+    share = imaging.resize_map(depth * np.float32(inertia / 4), filled.shape)
     cv2.blendLinear(last, filled, share, 1 - share, filled)
 
 

@@ -249,6 +249,8 @@ def _body(
     elif _is_bare(person):
         bare = [_HAND, _ARM, *HEAD[1:]] if head is None else [_HAND]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
+        clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
+        skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
         shape = cv2.subtract(shape, cv2.min(_around_fingers(hands, shape, window), skin))
     if pose.head is None and not hands and person.box[1] > 0:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
