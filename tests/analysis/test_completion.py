@@ -12,7 +12,7 @@ from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.opinion import Opinion
 from motionveil.networks.dinov2 import OwnerMaps
 from motionveil.networks.landmarks import LandmarkEstimator
-from motionveil.scene.scene import FRINGE, Box, Detection, slices, whole
+from motionveil.scene.scene import FRINGE, Box, Detection, slices, union, whole
 
 from .test_close_ups import LEG, TORSO, opinion_of
 
@@ -49,3 +49,9 @@ def test_attached_legs_are_covered_and_drawn_for_their_owner(logit: float, dista
 def test_nothing_is_added_to_somebody_certain_or_taken_from_a_neighbour() -> None:
     assert cells_after(look_of(), trunk(0.9)) == [TORSO, 0, 0]
     assert cells_after(look_of(), trunk(), replace(trunk(0.9), top=110)) == [TORSO, 0, 0]
+
+
+def test_the_owner_of_a_lone_hand_is_looked_for_around_it() -> None:
+    finder, hand = Finder(LandmarkEstimator(), np.zeros((*GRID, 3), np.uint8), 1.0, GRID), trunk(0.3).as_fringe()
+    assert union(completed([hand], look_of(), finder), GRID)[[80, 122, 80], [65, 65, 28]].all()
+    assert completed([hand], look_of(-5), finder) == [hand]

@@ -13,7 +13,7 @@ from motionveil.networks.dinov2 import PersonMaps
 from motionveil.networks.landmarks import LandmarkEstimator, Pose, Square, _on_peaks
 from motionveil.scene.frames import scene_frames
 from motionveil.scene.keypoints import KEYPOINTS, Head
-from motionveil.scene.scene import Detection, Keyframe
+from motionveil.scene.scene import FRINGE, Detection, Keyframe
 
 GRID = (200, 200)
 NOWHERE = np.zeros(GRID, bool)
@@ -80,3 +80,11 @@ def test_the_square_of_somebody_seen_from_the_waist_up_is_centred_on_their_hips(
     trunk = Detection(60, 20, np.full((180, 80), 1 + BODY_PARTS.index("torso"), np.uint8), 0.9)
     cells, face = np.tile(np.array([100, 40], np.float32), (1100, 1)), Head(100, 40, 16, 0, 1, 0, 0, -1)
     assert body_squares(trunk, cells, GRID, face)[0].centre == pytest.approx((100, 40 + 8 * face.radius), abs=8)
+
+
+@pytest.mark.parametrize("feet", [0, 1])
+def test_a_trunk_without_feet_is_not_continued_through_a_table(finder: Finder, feet: int) -> None:
+    trunk = Detection(60, 20, np.full((100, 80), 1 + BODY_PARTS.index("torso"), np.uint8), 0.9)
+    pose = Pose(np.full((35, 4), feet, np.float32), 1.0, np.ones((256, 256), np.float32))
+    refined, _ = finder._refined(trunk, [], pose, Square(np.full(2, 100, np.float32), 200))
+    assert refined.within((100, 127, 101, 128)).item() == (trunk.cells[0, 0] if feet else FRINGE)

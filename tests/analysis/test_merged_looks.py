@@ -3,14 +3,15 @@
 from dataclasses import replace
 
 import numpy as np
+import pytest
 
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.people import _merged
-from motionveil.analysis.refinement import Summary, carried, summarise
+from motionveil.analysis.refinement import Summary, carried, doubts_of, resolve, summarise
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.scene import Detection, Keyframe
 
-from .test_smoothing import TORSO
+from .test_smoothing import TORSO, keyframes_of
 
 
 def body(left: int, width: int) -> Detection:
@@ -36,3 +37,20 @@ def test_a_hand_in_front_of_somebody_else_stays_a_hand() -> None:
     both, hand = body(5, 45), 1 + BODY_PARTS.index("hand")
     both.cells[:10, -10:] = hand
     assert (_merged([body(10, 20), body(30, 20)], [both])[0].cells == hand).sum() == 100
+
+
+@pytest.mark.parametrize(("index", "score", "number"), [(1, 0.6, 0), (1, 0.9, 1), (0, 0.6, 1), (2, 0.6, 1)])
+def test_an_uncertain_glimpse_within_a_shot_gets_no_figure_but_is_reported(
+    index: int, score: float, number: int
+) -> None:
+    keyframes, summaries = keyframes_of([replace(body(80, 30), score=score)] * 3), dict[int, Summary]()
+    list(
+        summarise(
+            (replace(each, detections=each.detections * (each.index == index)) for each in keyframes),
+            summaries,
+            Tuning(),
+        )
+    )
+    (track,) = resolve(summaries, Tuning()).values()
+    assert track.number == number
+    assert len(doubts_of([track], [(0.0, 0.2)], (200, 200), (200, 200), Tuning())) == (index == 1)

@@ -230,3 +230,31 @@ def test_a_large_face_does_not_follow_its_track_across_the_frame(left: int, has_
     face, hair = np.array(Head(45, 85, 42, 0, 1, 0, 0, -1, 0.5), np.float32), person(HEAD[0], width=90)
     people = [replace(hair, left=0, head=face) if index < 10 else replace(hair, left=left) for index in range(20)]
     assert (Head(*np.array(decided(people)[15].head)).eyes >= 0) == has_eyes
+
+
+def beside(people: list[Detection], other: Detection) -> list[Detection]:
+    other = replace(other, track=2, number=2)
+    keyframes = (replace(each, detections=(*each.detections, other)) for each in keyframes_of(people))
+    return [each.detections[0] for each in persistent(keyframes, Tuning())]
+
+
+@pytest.mark.parametrize(("shoulder", "is_own"), [(85, True), (102, False)])
+def test_an_arm_may_reach_across_a_neighbour_but_not_begin_on_them(shoulder: int, is_own: bool) -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[1 : WRIST + 2 : 2, :2] = (shoulder, 50), (115, 60), (140, 60)
+    assert beside([replace(walker(), keypoints=keypoints)] * 15, walker(left=60))[7].has_joints == is_own
+
+
+def test_a_face_that_has_passed_to_another_track_is_not_drawn_twice() -> None:
+    headless = replace(walker(), keypoints=None)
+    face = replace(headless, head=standing(eyes=0.5).head)
+    assert beside([face] * 8 + [headless], headless)[-1].head is not None
+    assert beside([face] * 8 + [headless], face)[-1].head is None
+
+
+@pytest.mark.parametrize(("wrist", "confidence"), [(40, FAINT), (47, 1)])
+def test_a_face_is_no_fist_but_a_hand_may_cover_it(wrist: int, confidence: float) -> None:
+    keypoints = np.zeros_like(np.array(walker().keypoints))
+    keypoints[HANDS[0]], keypoints[HANDS[0].start, 1] = (70, 30, 1, 0), wrist
+    (keyframe,) = plausible(keyframes_of([replace(walker(), keypoints=keypoints, head=standing(eyes=0.5).head)]))
+    assert keyframe.detections[0].hands[0][0, 2] == confidence

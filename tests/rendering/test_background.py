@@ -73,3 +73,11 @@ def test_the_edge_between_wall_and_floor_goes_on_behind_somebody(slope: float) -
     room = np.repeat(np.where(below > 0, 30, 220).astype(np.uint8)[..., None], 3, 2)
     filled = fill(room * ~hidden[..., None], hidden, np.zeros((360, 360, 4), np.uint8))
     assert np.abs(filled.astype(int) - room)[hidden & (np.abs(below) > 6) & (np.abs(below) < 30)].mean() < 10
+
+
+def test_a_dark_room_stays_dark_when_people_fill_the_frame() -> None:
+    plate, image, hidden = CleanPlate(), np.full((120, 160, 3), 20, np.uint8), np.ones((120, 160), bool)
+    for index in range(60):
+        hidden[:12, :12], flow = index > 0, np.zeros((30, 40, 2), np.float32) if index else None
+        filled = plate(image, hidden.copy(), flow, None, hidden.view(np.uint8))
+    assert filled[60, 80].max() < 25

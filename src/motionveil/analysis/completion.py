@@ -5,15 +5,17 @@ DINOv2 looks at them closely. It only adds to the cover, as it can miss somebody
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from .. import imaging
+from .._core.types import Mask
 from ..networks.dinov2 import OwnerMaps
 from ..scene.keypoints import Head
-from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, has_values, united
+from ..scene.motion import grown
+from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, has_values, slices, union, united
 from .close_ups import has_sure_joints
 from .landmarks import Finder
 from .opinion import Opinion
@@ -25,6 +27,7 @@ _SCORES, _LENGTHS = (0.3, 0.65), (0.2, 0.9)  # of those who get a look; lengths 
 _MOST = 3  # looks in a frame
 _RIM = 0.03  # by which DINOv2 errs at outlines, relative to its window
 _GAIN = 1.15  # factor by which a silhouette must grow, for the pose network to try again
+_HAND, _AROUND = 0.35, 0.25  # the longest lone hand, and the room around it for a look, relative to the short side
 Look = Callable[[Box], tuple[Opinion, OwnerMaps]]  # what DINOv2 sees in a window of the frame
 
 
@@ -42,7 +45,31 @@ def completed(found: Sequence[Detection], look: Look, finder: Finder) -> list[De
             if has_sure_joints(again):  # its finer outline must not take a head from what is hidden as one
                 more = united(again, replace(person, cells=person.cells * has_values(person.cells, HEAD)))
         people[people.index(person)] = more
+    for hand in [each for each in found if _is_lone_hand(each, finder.grid)][:1]:
+        window = grown(hand.box, round(_AROUND * min(finder.grid)), finder.grid) or hand.box
+        people += _missed(union(people, finder.grid)[slices(window)], window, *look(window))
     return people
+
+
+def _is_lone_hand(person: Detection, grid: tuple[int, int]) -> bool:
+    """Whether only a hand of somebody was found. Their arms are near it."""
+    is_hand = bool(person.hands) or not person.silhouette.any()  # see `Finder.with_hands`
+    return is_hand and person.head is None and not person.has_joints and max(person.cells.shape) < _HAND * min(grid)
+
+
+def _missed(covered: Mask, window: Box, opinion: Opinion, owners: OwnerMaps) -> Iterator[Detection]:
+    """Yield what both heads see in a window, beyond the rim of its covered cells (h, w), as uncertain people."""
+    rim, seen = _RIM * max(covered.shape), _seen(opinion, owners) & ~covered
+    pieces = imaging.components(imaging.dilate(seen & ~imaging.dilate(covered, rim), rim))
+    for piece in (pieces == number for number in range(1, pieces.max() + 1)):
+        if (piece & seen).sum() > 2 * rim**2:
+            yield from filter(
+                None, [cropped(np.where(seen, opinion.parts, np.uint8(FRINGE)) * piece, window, _SCORES[0])]
+            )
+
+
+def _seen(opinion: Opinion, owners: OwnerMaps) -> Mask:
+    return (opinion.person >= 0.5) & (imaging.resize_map(owners.logits, opinion.grid) > 0)
 
 
 def _is_partial(person: Detection, grid: tuple[int, int]) -> bool:
@@ -56,7 +83,7 @@ def _with_rest(
 ) -> Detection:
     """Add what both heads see attached to somebody, beyond a mere rim. If it may be another's, it is only covered."""
     own, *theirs = (each.silhouette_in(window) for each in (person, *others))
-    seen, rim = (opinion.person >= 0.5) & (imaging.resize_map(owners.logits, own.shape) > 0), _RIM * max(own.shape)
+    seen, rim = _seen(opinion, owners), _RIM * max(own.shape)
     if seen[own].mean() < 0.5:
         return person
     free = seen & ~imaging.dilate(np.any([np.zeros_like(own), *theirs], 0), rim)

@@ -157,7 +157,19 @@ def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> flo
         shoulders = keypoints[:ELBOW, :2], last.person.keypoints[:ELBOW, :2]
         slip = _slip(*shoulders, now.centre - last.centre, keyframe) / reach_of(keypoints)
         steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
+    steadiness = min(steadiness, _MISSED / 2) if _has_borrowed_arm(now, keypoints) else steadiness
     return min(steadiness, float(np.interp(_unexplained(now.person, keypoints), _UNEXPLAINED, (1, -1))))
+
+
+def _has_borrowed_arm(now: _Witness, keypoints: Float32Array) -> bool:
+    """Whether an arm lies on somebody else from the shoulder on. The pose network mixes people who touch."""
+    for arm in (keypoints[side : WRIST + 2 : 2, :2] for side in (0, 1) if keypoints[WRIST + side, 2] >= VISIBLE):
+        points = np.array([0.8 * arm[0] + 0.2 * arm[1], arm[:2].mean(0), arm[1], arm[1:].mean(0)]).astype(int).tolist()
+        cells = [(x, y, x + 1, y + 1) for x, y in points]
+        is_theirs = (all(other.silhouette_in(each) for each in cells) for other in now.others if other.number)
+        if not any(now.person.silhouette_in(each) for each in cells) and any(is_theirs):
+            return True
+    return False
 
 
 def _unexplained(person: Detection, keypoints: Float32Array) -> float:

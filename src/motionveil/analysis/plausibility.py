@@ -9,7 +9,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array
-from ..scene.keypoints import BODY, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
+from ..scene.keypoints import BODY, FAINT, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
 from .heads import with_head
 from .landmarks import hull_of
@@ -18,6 +18,7 @@ _HAND = 1 + BODY_PARTS.index("hand")
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
 _AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
 _SURE = 0.85  # confidence from which a wrist overrules a hand
+_CHIN = 1.2  # distance from the centre of a head, in its radii
 _CROWN = 1.6  # width of the top of a head, in its radii
 _SMALL = 0.14  # radius of the head of an adult who is seen whole, relative to the root of their area
 _ON_PARTS = 0.3  # least share of a head that lies on the parts of one
@@ -29,7 +30,7 @@ def plausible(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Yield keyframes in which people have a head if their parts show one, and no impossible landmarks."""
     for keyframe in keyframes:
         people = (_in_one_piece(within_frame(with_outstanding_head(with_head(each)))) for each in keyframe.detections)
-        yield replace(keyframe, detections=_with_own_hands([*people], keyframe.grid))
+        yield replace(keyframe, detections=_with_own_hands([*map(_with_free_face, people)], keyframe.grid))
 
 
 def share_under(head: Head, person: Detection, parts: Iterable[int] = range(1, FRINGE)) -> float:
@@ -82,6 +83,18 @@ def _in_one_piece(person: Detection) -> Detection:
         return person
     neck = person.keypoints[SHOULDER : SHOULDER + 2, :2].mean(0) - person.head[:2]
     return without_joints(person) if np.linalg.norm(neck) > _NECK * Head(*person.head).radius else person
+
+
+def _with_free_face(person: Detection) -> Detection:
+    """The hand network takes faces for fists. A hand that lies on a head, wrist and all, is covered but not drawn."""
+    if person.keypoints is None or person.head is None:
+        return person
+    keypoints = person.keypoints.copy()
+    for hand in (keypoints[each] for each in HANDS):
+        if np.linalg.norm(hand[0, :2] - person.head[:2]) < _CHIN * Head(*person.head).radius:
+            parts = [person.within((x, y, x + 1, y + 1)) for x, y in hand[:, :2].astype(int).tolist()]
+            hand[:, 2] = hand[:, 2].clip(max=FAINT if np.isin(parts, HEAD).mean() > 0.9 else 1)
+    return replace(person, keypoints=keypoints)
 
 
 def _with_own_hands(people: Sequence[Detection], grid: tuple[int, int]) -> tuple[Detection, ...]:
