@@ -7,8 +7,9 @@ import pytest
 
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.people import _merged
-from motionveil.analysis.refinement import Summary, carried, doubts_of, resolve, summarise
+from motionveil.analysis.refinement import Summary, carried, doubts_of, numbered, resolve, summarise
 from motionveil.analysis.tuning import Tuning
+from motionveil.scene.frames import Subject
 from motionveil.scene.scene import Detection, Keyframe
 
 from .test_smoothing import TORSO, keyframes_of
@@ -52,5 +53,7 @@ def test_an_uncertain_glimpse_within_a_shot_gets_no_figure_but_is_reported(
         )
     )
     (track,) = resolve(summaries, Tuning()).values()
-    assert track.number == number
+    (person,) = numbered(keyframes[index], {1: track}, Tuning()).detections
+    figure = Subject([person], [1.0]).silhouette((200, 200), [TORSO])
+    assert (person.number, figure and figure.number) == (1, number)
     assert len(doubts_of([track], [(0.0, 0.2)], (200, 200), (200, 200), Tuning())) == (index == 1)

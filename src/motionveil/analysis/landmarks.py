@@ -331,7 +331,7 @@ class Finder:
         parts = imaging.nearest_values(cells * own) * mixed
         if (cells == _LEG_PART).sum() < _LEGS * own.sum() and body_of(pose.joints)[ANKLE:, 2].max() < VISIBLE:
             below = parts[imaging.box_of(own, 2)[0].stop :]  # it continues a trunk through the table in front of it
-            below[(below > 0) & ~has_values(below, [*HEAD, _HAND_PART])] = FRINGE
+            below[(below > 0) & ~np.isin(below, [*HEAD, _HAND_PART])] = FRINGE
         found = cropped(parts, box, person.score)
         return (person, 0.0) if found is None else (united(person.as_fringe(), found), iou)
 

@@ -83,7 +83,8 @@ class Summary:
     @property
     def is_glimpse(self) -> bool:
         """Whether it is uncertain, and seen just once in the middle of a shot. That is mostly a shadow or a thing."""
-        return self.start == self.end and self.is_missed and self.last_index > self.shot and self.score < _CERTAIN
+        is_once = self.start == self.end and self.is_missed and self.last_index > self.shot
+        return bool(is_once and self.score < _CERTAIN)
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
         """What splits off somebody for one keyframe, or for a moment without their landmarks, gets no figure."""
@@ -162,8 +163,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
     people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
-    drawn = (each for each in people if not (each.is_glimpse or each.is_fragment(resolved, tuning)))
-    for number, person in enumerate(drawn, 1):
+    for number, person in enumerate((each for each in people if not each.is_fragment(resolved, tuning)), 1):
         person.number = number
     return resolved
 
@@ -220,8 +220,8 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        is_hand = summary.handedness > 0
-        detections.append(replace(each, number=summary.number, is_recognised=is_recognised, is_hand=is_hand))
+        each = replace(each, is_hand=summary.handedness > 0, is_glimpse=summary.is_glimpse)
+        detections.append(replace(each, number=summary.number, is_recognised=is_recognised))
     return replace(keyframe, detections=tuple(detections))
 
 
@@ -358,9 +358,7 @@ def doubts_of(
     """
     boundaries, scale = {time for shot in shots for time in shot}, np.tile(np.divide(size, grid)[::-1], 2)
     doubts = []
-    for person in dict.fromkeys(summaries):
-        if not (person.number or (person.label == PERSON and person.is_glimpse and person.is_convincing(tuning))):
-            continue
+    for person in (each for each in dict.fromkeys(summaries) if each.number):
         pauses = (one[1] for one, two in pairwise(person.runs) if two[0].time - one[1].time > tuning.gap_seconds)
         events = {person.runs[0][0]: "appears"} | dict.fromkeys([*pauses, person.runs[-1][1]], "vanishes")
         for (time, box), event in events.items():
@@ -369,6 +367,5 @@ def doubts_of(
             if is_inside and time not in boundaries and not is_behind:
                 left, top, right, bottom = np.rint(box * scale).astype(int).tolist()
                 place = left, top, right - left, bottom - top
-                message = f"person {person.number} {event}" if person.number else "possible person, detected only once"
-                doubts.append(Doubt(time, place, message, person.number or None))
+                doubts.append(Doubt(time, place, f"person {person.number} {event}", person.number))
     return sorted(doubts, key=lambda doubt: -doubt.box[2] * doubt.box[3])

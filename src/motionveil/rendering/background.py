@@ -175,6 +175,8 @@ def _steady(filled: UInt8Array, last: UInt8Array, hidden: Mask) -> None:
     """Mix the last filling into this one, deep inside the cells that were filled in both."""
     depth = imaging.distance_transform(hidden[::4, ::4]).clip(1, 5) - 1
     inertia = np.interp(hidden.mean(), _FULL, (_INERTIA, 1))
+    if (detail := float(_INERTIA / inertia)) < 1:  # only the colour lasts, as details may be somebody who was missed
+        last = np.rint(detail * last + (1 - detail) * last.mean((0, 1))).astype(np.uint8)
     share = imaging.resize_map(depth * np.float32(inertia / 4), filled.shape)
     cv2.blendLinear(last, filled, share, 1 - share, filled)
 

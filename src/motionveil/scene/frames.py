@@ -58,7 +58,8 @@ class Subject:
         values, keypoints = cv2.copyTo(cells[0], first, cells[-1]), self.keypoints(parts)
         head = None if set(HEAD).isdisjoint(parts) else self.head()
         vagueness = float(np.average([view.vagueness for view in self.views], weights=self.weights))
-        return Silhouette(self.views[0].number, box, grid, shares, values, keypoints, head, vagueness)
+        number = 0 if self.views[0].is_glimpse else self.views[0].number
+        return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness)
 
     def head(self) -> Float32Array | None:
         """The values of a `Head`; None unless the nearer keyframe has one."""

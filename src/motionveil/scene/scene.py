@@ -54,6 +54,7 @@ class Detection:
         is_recognised: Whether its colours fit its own track at least as well as any other.
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
+        is_glimpse: Whether its track is a single uncertain sighting. It is covered like anybody, but gets no figure.
     """
 
     left: int
@@ -70,6 +71,7 @@ class Detection:
     is_recognised: bool = True
     vagueness: float = 0.0
     is_hand: bool = False
+    is_glimpse: bool = False
 
     @property
     def box(self) -> Box:

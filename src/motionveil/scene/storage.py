@@ -60,7 +60,8 @@ _DAMAGE = (
     OverflowError,
 )
 _ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(Head._fields),)}
-_PLAIN = ("left", "top", "score", "label", "track", "number", "is_assumed", "is_recognised", "vagueness", "is_hand")
+_FLAGS = "is_assumed", "is_recognised", "is_hand", "is_glimpse"
+_PLAIN = "left", "top", "score", "label", "track", "number", "vagueness", *_FLAGS
 
 
 @dataclass(frozen=True)
