@@ -7,11 +7,12 @@ import pytest
 
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.people import _merged
-from motionveil.analysis.refinement import Summary, carried, doubts_of, numbered, resolve, summarise
+from motionveil.analysis.refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import Detection, Keyframe
 
+from .test_persistence import walker
 from .test_smoothing import TORSO, keyframes_of
 
 
@@ -37,7 +38,7 @@ def test_a_gap_is_covered_from_both_ends_and_drawn_from_the_nearer() -> None:
 def test_a_hand_in_front_of_somebody_else_stays_a_hand() -> None:
     both, hand = body(5, 45), 1 + BODY_PARTS.index("hand")
     both.cells[:10, -10:] = hand
-    assert (_merged([body(10, 20), body(30, 20)], [both])[0].cells == hand).sum() == 100
+    assert (_merged([body(10, 20), body(30, 20)], [both])[1].cells == hand).sum() == 100
 
 
 @pytest.mark.parametrize(("index", "score", "number"), [(1, 0.6, 0), (1, 0.9, 1), (0, 0.6, 1), (2, 0.6, 1)])
@@ -57,3 +58,19 @@ def test_an_uncertain_glimpse_within_a_shot_gets_no_figure_but_is_reported(
     figure = Subject([person], [1.0]).silhouette((200, 200), [TORSO])
     assert (person.number, figure and figure.number) == (1, number)
     assert len(doubts_of([track], [(0.0, 0.2)], (200, 200), (200, 200), Tuning())) == (index == 1)
+
+
+def test_somebody_whose_track_splits_at_a_pole_stays_one_figure() -> None:
+    people, summaries = [replace(walker(), track=each) for each in (1, 1, 2, 2, 1, 1)], dict[int, Summary]()
+    keyframes = [*summarise(keyframes_of(people), summaries, Tuning())]
+    tracks = resolve(summaries, Tuning())
+    numbers = [[tracks[one.track].number for one in each.detections] for each in keyed(keyframes, tracks, Tuning())]
+    assert numbers == [[1], [1], [0, 1], [0, 1], [1], [1]]
+
+
+def test_a_small_runner_is_drawn_on_their_way_through_a_gap() -> None:
+    runner, summaries = replace(body(10, 6), cells=body(10, 6).cells[:20]), dict[int, Summary]()
+    first, middle, last = keyframes_of([runner, runner, runner.shifted(20, 0)])
+    keyframes = [*summarise([first, replace(middle, detections=()), last], summaries, Tuning())]
+    keyframes = [*carried([*carried(keyframes, summaries, Tuning())][::-1], summaries, Tuning(), backwards=True)]
+    assert np.flatnonzero(keyframes[1].detections[0].silhouette_in((0, 25, 50, 26))).tolist() == [*range(20, 26)]

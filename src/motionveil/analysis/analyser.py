@@ -234,7 +234,7 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
     fragments = {key for key, each in summaries.items() if not each.number}
-    forwards = carried(separated(keyed(scene.keyframes(), summaries), tuning, fragments), summaries, tuning)
+    forwards = carried(separated(keyed(scene.keyframes(), summaries, tuning), tuning, fragments), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {
         "tracks": [*tracks_of(summaries, tuning).values()],

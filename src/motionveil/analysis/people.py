@@ -396,19 +396,23 @@ def _merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Det
             merged.append(other)
         else:
             index = int(np.argmax(shares))
-            merged[index] = _extended(merged[index], _giving_way(other, [*merged[:index], *merged[index + 1 :]]))
+            for number, each in enumerate(merged if merged[index].score < _CERTAIN else ()):
+                if number != index and shared_cells(each, other):
+                    other, merged[number] = _giving_way(other, each)
+            merged[index] = _extended(merged[index], other)
     return merged
 
 
-def _giving_way(person: Detection, others: Iterable[Detection]) -> Detection:
-    """Somebody whose silhouette leaves out those of others. A look that takes two for one would draw one twice."""
-    cells, rim = person.cells.copy(), _OVERLAP * np.sqrt(person.silhouette.sum())
-    for other in (each for each in others if shared_cells(each, person)):
-        # Faces and hands must stay covered if only these are hidden.
-        stays = has_values(cells, [*HEAD, 1 + _ARMS[0]]) & (cells != other.within(person.box))
-        is_near = imaging.distance_transform(~other.silhouette_in(person.box)) <= rim
-        cells[person.silhouette & is_near & ~stays] = FRINGE
-    return replace(person, cells=cells)
+def _giving_way(person: Detection, neighbour: Detection) -> tuple[Detection, Detection]:
+    """Both, if one silhouette leaves out the other. A look that takes two people for one would draw one twice.
+
+    The neighbour takes over heads and hands, which must stay covered if only these are hidden.
+    """
+    rim, parts = _OVERLAP * np.sqrt(person.silhouette.sum()), [*HEAD, 1 + _ARMS[0]]
+    is_lost = person.silhouette & (imaging.distance_transform(~neighbour.silhouette_in(person.box)) <= rim)
+    is_new = is_lost & has_values(person.cells, parts) & ~has_values(neighbour.within(person.box), parts)
+    neighbour = united(cropped(person.cells * is_new, person.box, 0) or neighbour, neighbour)
+    return replace(person, cells=np.where(is_lost, np.uint8(FRINGE), person.cells)), neighbour
 
 
 def joined_at_seam(people: Sequence[Detection], grid: tuple[int, int]) -> list[Detection]:

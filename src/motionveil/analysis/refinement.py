@@ -14,7 +14,7 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.keypoints import HANDS, size_of_hand
-from ..scene.motion import displacements, shift_of
+from ..scene.motion import displacements, is_small, shift_of, step_between
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -40,6 +40,7 @@ from .tuning import Tuning
 
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _CERTAIN = 0.65  # score from which a single sighting gets a figure
+_INSTANT = 0.42  # seconds
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -87,10 +88,15 @@ class Summary:
         return bool(is_once and self.score < _CERTAIN)
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
-        """What splits off somebody for one keyframe, or for a moment without their landmarks, gets no figure."""
+        """What splits off somebody only for instants, or for a moment without their landmarks, gets no figure."""
         seconds = sum(last.time - first.time for first, last in self.runs)
         hosts = [others[key] for key in self.contacts if key in others and others[key].has_landmarks]
-        if self.start == self.end and self.occluded and any(each.start < self.start < each.end for each in hosts):
+        if all(
+            last.time - first.time <= _INSTANT
+            and last.time in self.occluded
+            and any(each.start < first.time and last.time < each.end for each in hosts)
+            for first, last in self.runs
+        ):
             return True
         return bool(hosts) and not self.has_landmarks and seconds < tuning.patience
 
@@ -134,9 +140,9 @@ def _handedness(person: Detection) -> float:
     size = max(1, int(person.silhouette.sum()))
     shares = np.bincount(person.cells.ravel(), minlength=FRINGE) / size
     palm = 0.0 if person.keypoints is None else max(size_of_hand(person.keypoints[each]) for each in HANDS)
-    # Legs, arms and heads near the camera have a hand beside them, but a small one.
+    # Legs, arms, trunks and heads near the camera have a hand beside them, but a small one.
     has_fingers = palm**2 > (0.2 * shares[_LEG] + 0.3 * shares[[*HEAD, _ARM]].sum()) * size and shares[_TORSO] < 0.25
-    is_hand = has_fingers or shares[_HAND] + shares[_ARM] > 0.8
+    is_hand = has_fingers or palm**2 > 0.3 * size or shares[_HAND] + shares[_ARM] > 0.8
     return 1.0 if is_hand else -float(shares[[*HEAD]].sum() + (palm > 0))
 
 
@@ -204,12 +210,24 @@ def tracks_of(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Tra
     }
 
 
-def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary]) -> Iterator[Keyframe]:
-    """Give the pieces of a track the identifier of the first."""
+def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tuning: Tuning) -> Iterator[Keyframe]:
+    """Give the pieces of a track the identifier of the first. Who is missing gets a copy of their fragment."""
     first = {summary: key for key, summary in reversed([*summaries.items()])}
     for keyframe in keyframes:
-        detections = (replace(each, track=first[summaries[each.track]]) for each in keyframe.detections)
+        detections = [replace(each, track=first[summaries[each.track]]) for each in keyframe.detections]
+        for piece in [each for each in detections if each.has_joints and not summaries[each.track].number]:
+            hosts = (summaries[key] for key in summaries[piece.track].contacts)
+            absent = (each for each in hosts if each.number and all(first[each] != one.track for one in detections))
+            if host := next((each for each in absent if _fills_gap(piece, keyframe.time, each, tuning)), None):
+                detections.append(replace(piece, track=first[host]))
         yield replace(keyframe, detections=tuple(detections))
+
+
+def _fills_gap(piece: Detection, time: float, track: Summary, tuning: Tuning) -> bool:
+    """Whether a detection lies between the ends of a gap in a track, and has its colours."""
+    gap = _gap_at(time, track, tuning)
+    is_between = gap is not None and all(intersection(each.box, piece.box) for each in gap)
+    return is_between and similarity(piece.colours, track.colours) >= tuning.same_colours
 
 
 def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:
@@ -262,9 +280,9 @@ def carried(
             del missing[key]
             if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
                 missing[key] = now[0]
-                ends = [assumed.get(key, now[1]), now[1]]
-                drawn, other = ends[:: -1 if _is_nearer(now[0], keyframe.time, summaries.get(key), tuning) else 1]
-                both = united(drawn, replace(other.as_fringe(), score=0))
+                gap = _gap_at(keyframe.time, summaries.get(key), tuning)
+                share = abs(keyframe.time - now[0].time) / (gap[1].time - gap[0].time) if gap else 1.0
+                both = _between(now[1], assumed[key], min(share, 1.0)) if key in assumed else now[1]
                 assumed[key] = replace(both, is_assumed=True, colours=None, keypoints=None, head=None)
         missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
         before = keyframe
@@ -338,10 +356,12 @@ def _gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
     return (before, after) if 0 < after.time - before.time <= longest else None
 
 
-def _is_nearer(missing: _Missing, time: float, summary: Summary | None, tuning: Tuning) -> bool:
-    """Whether a time lies in a gap, and nearer to the end of it from which somebody was followed."""
-    gap = _gap_at(time, summary, tuning)
-    return gap is not None and 2 * abs(time - missing.time) < gap[1].time - gap[0].time
+def _between(one: Detection, two: Detection, share: float) -> Detection:
+    """Somebody who was followed from both ends of a gap, at this share of the way. The nearer end is drawn."""
+    near, far = (one, two) if share < 0.5 else (two, one)
+    if is_small(near) and near.silhouette.any() and far.silhouette.any():  # flow has followed only the camera
+        near = united(near.shifted(*(min(share, 1 - share) * step_between(near, far))), near.as_fringe())
+    return united(near, replace(far.as_fringe(), score=0))
 
 
 def doubts_of(

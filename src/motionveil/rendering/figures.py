@@ -122,9 +122,10 @@ def layers_of(
             layer = limbs(_hand(side.hand, forearm), SKIN, scale, (48, 192))
             if not side.opacity:
                 layer = _merging(layer if _is_bare(person) else _in_sleeve(layer, forearm, outfit.top), side.hand)
-            yield layer
+            yield _under_sleeve(layer, side, reach) if side.opacity else layer
         elif side.opacity:
-            yield limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))._replace(opacity=side.opacity)
+            layer = limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))
+            yield _under_sleeve(layer, side, reach)._replace(opacity=side.opacity)
 
 
 def _points(keypoints: Float32Array) -> list[complex]:
@@ -167,6 +168,18 @@ def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
         is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
         end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
     return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
+
+
+def _under_sleeve(layer: Layer, side: _Side, reach: float) -> Layer:
+    """A straight arm comes out of its sleeve. With a round end on top of that, the forearm would look detached."""
+    shoulder, elbow, wrist, _ = side.arm
+    along, (x, y) = direction(elbow - shoulder), layer.window.offsets(elbow)
+    ends = [wrist] if side.hand is None else _points(side.hand)
+    if (straightness := min(((each - elbow) / along).real for each in ends) / reach) < 0.2:
+        return layer
+    hem = np.interp(straightness, (0.2, 0.6), (-0.2, 0.05)) * reach
+    beyond = (x * along.real + y * along.imag - hem) * layer.window.scale
+    return layer._replace(fading=(0.5 + beyond / 1.5).clip(0, 1).astype(np.float32))
 
 
 def _merging(layer: Layer, hand: Float32Array) -> Layer:

@@ -11,7 +11,7 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette
 from .keypoints import ANKLE, BODY, HANDS, HIP, KNEE, WRIST, Head, with_sides_of
-from .motion import displacements, flow_at, grown, moved
+from .motion import displacements, flow_at, grown, is_small, moved, step_between
 from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
 
@@ -20,7 +20,6 @@ _RIGID = (
     *HANDS,
     *(slice(start + side, stop, 2) for start, stop in ((WRIST, HIP), (ANKLE, BODY.stop)) for side in (0, 1)),
 )
-_SMALL = 48  # length in cells below which flow is too coarse to move a detection
 
 
 @dataclass(frozen=True, eq=False)
@@ -140,14 +139,10 @@ def _between(sides: Sequence[tuple[Keyframe, Float32Array, float]]) -> list[Subj
     known = {each.track for each in sides[0][0].detections} & {each.track for each in sides[1][0].detections}
     for keyframe, flow, weight in sorted(sides, key=lambda side: -side[2]):
         for each in keyframe.detections:
-            stays = each.label == AREA or (each.track in known and _is_small(each))
+            stays = each.label == AREA or (each.track in known and is_small(each))
             views[each.track].append((each if stays else moved(each, flow, keyframe.grid), weight, flow))
     subjects = (replace(Subject(*zip(*each, strict=True)), grid=sides[0][0].grid) for each in views.values())
     return [aligned for each in subjects for aligned in _aligned(each)]
-
-
-def _is_small(detection: Detection) -> bool:
-    return max(detection.cells.shape) < _SMALL
 
 
 def _aligned(subject: Subject) -> list[Subject]:
@@ -156,15 +151,15 @@ def _aligned(subject: Subject) -> list[Subject]:
         return [subject]
     (one, two), (_, share) = subject.views, subject.weights
     is_apart = 2 * shared_cells(one, two) < min(np.count_nonzero(one.cells), np.count_nonzero(two.cells))
-    if not (is_apart or (_is_small(one) and _is_small(two))):
+    if not (is_apart or (is_small(one) and is_small(two))):
         return [subject]
-    step = np.subtract(two.box, one.box).reshape(2, 2).mean(0)
+    step = step_between(one, two)
     # Landmarks are interpolated anyway.
     views = [
         replace(each.shifted(*(factor * step)), keypoints=each.keypoints, head=each.head)
         for each, factor in ((one, share), (two, share - 1))
     ]
     return [
-        replace(subject, views=views, flows=() if _is_small(one) else subject.flows),
+        replace(subject, views=views, flows=() if is_small(one) else subject.flows),
         replace(subject, weights=(0.0, 0.0)),
     ][: 1 + is_apart]

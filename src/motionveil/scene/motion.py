@@ -15,6 +15,8 @@ from .scene import Box, Detection, cropped, intersection, whole
 FLOW_STEPS = 16  # per cell of the flow, in which it is stored
 _BLOCK = 4  # cells of the flow
 
+_SMALL = 48  # length in cells below which flow is too coarse to move a detection
+
 
 def displacements(flows: Sequence[Float32Array] | Float32Array) -> tuple[list[Float32Array], list[Float32Array]]:
     """Chain the flows (h, w, 2) of n frames, each to the one before.
@@ -93,3 +95,14 @@ def moved(detection: Detection, flow: Float32Array, grid: tuple[int, int]) -> De
     local = cv2.warpAffine(cv2.multiply(flow, (*1 / scale, 0, 0)), matrix, size, None, flags, cv2.BORDER_REPLICATE)
     there = cropped(warped(detection.within(box), local, nearest=True), box, detection.score)
     return replace(detection, left=there.left, top=there.top, cells=there.cells) if there else detection
+
+
+def is_small(detection: Detection) -> bool:
+    """Whether flow is too coarse to move it."""
+    return max(detection.cells.shape) < _SMALL
+
+
+def step_between(one: Detection, two: Detection) -> Float32Array:
+    """The x and y from the centre of one silhouette to that of another. Fringes count only without a silhouette."""
+    last, first = ((cropped(each.silhouette.view(np.uint8), each.box, 0) or each).box for each in (two, one))
+    return np.asarray(np.subtract(last, first).reshape(2, 2).mean(0), np.float32)
