@@ -258,3 +258,9 @@ def test_a_face_is_no_fist_but_a_hand_may_cover_it(wrist: int, confidence: float
     keypoints[HANDS[0]], keypoints[HANDS[0].start, 1] = (70, 30, 1, 0), wrist
     (keyframe,) = plausible(keyframes_of([replace(walker(), keypoints=keypoints, head=standing(eyes=0.5).head)]))
     assert keyframe.detections[0].hands[0][0, 2] == confidence
+
+
+def test_a_larger_face_on_a_shirt_does_not_take_the_head_for_an_instant() -> None:
+    people = [replace(walker(), head=standing(eyes=0.5).head) for _ in range(11)]
+    people[5] = replace(walker(), head=np.array(Head(70, 70, 19, 0, 1, 0, 0, -1, 0.5), np.float32))
+    assert np.array([*smoothed(keyframes_of(people), Tuning())][5].detections[0].head)[1] == pytest.approx(32, abs=1)

@@ -147,7 +147,8 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         ):
             person = _with_whole_body(person, track)
         if (head := _steady_head(track)) is not None:
-            is_borne_out = person.has_joints and person.is_recognised
+            has_its_size = person.head is not None and 1 / GROWTH < person.head[2] / head[2] < GROWTH
+            is_borne_out = person.has_joints and person.is_recognised and has_its_size
             is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
             head = person.head if is_own and person.head is not None else head
             steady[person.track] = Head(*head.tolist())
