@@ -1,4 +1,4 @@
-"""All tuned numbers of keyframes, tracking and refinement."""
+"""The main tuned numbers of keyframes, tracking and refinement."""
 
 from dataclasses import dataclass
 
