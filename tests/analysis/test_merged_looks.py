@@ -6,8 +6,10 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.gaps import carried
 from motionveil.analysis.people import _merged
-from motionveil.analysis.refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise
+from motionveil.analysis.refinement import Summary, doubts_of, keyed, numbered, resolve, summarise
+from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import Detection, Keyframe
@@ -46,15 +48,10 @@ def test_an_uncertain_glimpse_within_a_shot_gets_no_figure_but_is_reported(
     index: int, score: float, number: int
 ) -> None:
     keyframes, summaries = keyframes_of([replace(body(80, 30), score=score)] * 3), dict[int, Summary]()
-    list(
-        summarise(
-            (replace(each, detections=each.detections * (each.index == index)) for each in keyframes),
-            summaries,
-            Tuning(),
-        )
-    )
+    keyframes = [replace(each, detections=each.detections * (each.index == index)) for each in keyframes]
+    list(summarise(keyframes, summaries, Tuning()))
     (track,) = resolve(summaries, Tuning()).values()
-    (person,) = numbered(keyframes[index], {1: track}, Tuning()).detections
+    (person,) = [*smoothed((numbered(each, {1: track}, Tuning()) for each in keyframes), Tuning())][index].detections
     figure = Subject([person], [1.0]).silhouette((200, 200), [TORSO])
     assert (person.number, figure and figure.number) == (1, number)
     assert len(doubts_of([track], [(0.0, 0.2)], (200, 200), (200, 200), Tuning())) == (index == 1)

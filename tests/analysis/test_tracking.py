@@ -9,8 +9,9 @@ from itertools import permutations
 import numpy as np
 import pytest
 
+from motionveil.analysis.gaps import carried
 from motionveil.analysis.merging import separated
-from motionveil.analysis.refinement import Summary, carried, resolve, summarise
+from motionveil.analysis.refinement import Summary, resolve, summarise
 from motionveil.analysis.tracking import Tracker, best_pairs
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
@@ -52,12 +53,12 @@ def test_a_double_in_one_keyframe_gets_no_number() -> None:
 
 
 @pytest.mark.parametrize(("column", "stays"), [(10, True), (0, False)])
-def test_somebody_still_at_the_edge_keeps_their_parts_if_their_head_is_inside(column: int, stays: bool) -> None:
+def test_somebody_still_at_the_edge_keeps_their_figure_if_their_head_is_inside(column: int, stays: bool) -> None:
     cells, summaries = np.full((80, 30), TORSO, np.uint8), dict[int, Summary]()
     cells[:10, column : column + 10] = HEAD[0]
-    keyframes = [*summarise(tracked([(Detection(0, 20, cells, 0.9),), (), ()], Tuning()), summaries, Tuning())]
+    keyframes = [*summarise(tracked([*[(Detection(0, 20, cells, 0.9),)] * 4, (), ()], Tuning()), summaries, Tuning())]
     *_, last = carried(keyframes, summaries, Tuning())
-    assert (last.detections[0].cells == HEAD[0]).any() == stays
+    assert last.detections[0].is_glimpse != stays
 
 
 def test_a_lost_track_does_not_move_on_with_somebody_whose_box_only_passes_over_it() -> None:
@@ -97,3 +98,20 @@ def test_a_fragment_stays_hidden_but_takes_nothing_from_a_figure(fragments: tupl
     both = replace(host, cells=np.ones((80, 60), np.uint8))
     _, last = separated(two_keyframes((host, piece), (both,)), Tuning(), fragments)
     assert [each.silhouette[0].sum() for each in last.detections] == [width, 30]
+
+
+def test_somebody_far_away_does_not_move_on_with_a_passer_by() -> None:
+    far = replace(person(10, 0.0), cells=np.ones((20, 8), np.uint8))
+    frames = [(far, person(0, 0.3)), *((person(left, 0.3),) for left in (5, 20, 35)), (far, person(50, 0.3))]
+    assert [each.track for each in tracked(frames, Tuning())[-1].detections] == [1, 2]
+
+
+@pytest.mark.parametrize(("middle", "rows", "count"), [((2,), 80, 1), ((1, 2), 80, 2), ((2,), 20, 2)])
+def test_tracks_that_take_turns_are_one_person_unless_they_meet_or_differ_in_size(
+    middle: tuple[int, ...], rows: int, count: int
+) -> None:
+    one, summaries = replace(person(40, 0), track=1, head=np.ones(10, np.float32)), dict[int, Summary]()
+    people = {1: one, 2: replace(one, track=2, cells=one.cells[:rows])}
+    frames = [tuple(people[key] for key in each) for each in [(1,), (2,), middle, (2,), (2,), (1,)]]
+    list(summarise(tracked(frames, Tuning()), summaries, Tuning()))
+    assert len({*resolve(summaries, Tuning()).values()}) == count

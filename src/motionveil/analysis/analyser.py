@@ -20,6 +20,7 @@ from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed
+from .gaps import carried
 from .keyframes import (
     Change,
     Frame,
@@ -37,7 +38,7 @@ from .opinion import Opinion
 from .ownership import reassigned
 from .people import PeopleFinder, joined_at_seam
 from .plausibility import has_face
-from .refinement import Summary, carried, doubts_of, keyed, numbered, resolve, summarise, tracks_of
+from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
 from .smoothing import smoothed
 from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
 from .things import ThingFinder

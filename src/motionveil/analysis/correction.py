@@ -15,10 +15,10 @@ from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, grown, shift_of
 from ..scene.scene import FRINGE, Box, Detection, Keyframe, area, grid_of, shared_cells, slices, united
 from ..scene.storage import Scene
+from .gaps import changed_in
 from .heads import with_head
 from .landmarks import Finder, with_landmarks
 from .people import PeopleFinder
-from .refinement import changed_in
 from .sources import TORSO
 
 Patch = tuple[Keyframe, Detection]

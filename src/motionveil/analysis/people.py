@@ -32,12 +32,12 @@ from ..scene.scene import (
     whole,
 )
 from .opinion import PATCHES, STALE, Opinion
+from .tuning import CERTAIN
 
 _QUICK_PATCHES = 220  # of a look of DINOv2 at a place in doubt, at most
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
 _DISPUTED = 0.35  # score from which DINOv2 must look closely before it overrules the segmenter
-_CERTAIN = 0.65  # score from which nothing is added to a silhouette
 _SMALL, _MEDIUM = 0.2, 0.4  # of the short side: people who always get a close look, and the largest who may
 _CROP, _CROP_PATCHES, _CONTEXT = 128, 81, 1.7  # a close look: pixels, patches, and its side relative to the person
 _GLANCE = 160  # short side of a glance at a large place, in pixels
@@ -125,7 +125,7 @@ class PeopleFinder:
                 found = _merged(found, people)
         found = [_with_room(each, opinion) for each in _merged(found, [each for each in small if each.score >= _SURE])]
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
-        certain = union((each for each in found if each.score >= _CERTAIN), grid)
+        certain = union((each for each in found if each.score >= CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
 
     def owners(self, frame: UInt8Array, window: Box | None = None) -> tuple[Opinion, OwnerMaps]:
@@ -260,7 +260,7 @@ def _in_doubt(found: Sequence[Detection], seen: Mask, places: Iterable[Box], opi
     anybody large of whom the segmenter is unsure. And whom it saw before and after is not just gone.
     """
     grid, is_stale, free = opinion.grid, opinion.is_stale, ~union(found, opinion.grid)
-    certain = np.array([each.box for each in found if each.score >= _CERTAIN], np.float32).reshape(-1, 4)
+    certain = np.array([each.box for each in found if each.score >= CERTAIN], np.float32).reshape(-1, 4)
     large = (box for box in (*places, *(each.box for each in found)) if not _is_small(box, grid))
     unsure = (box for box in large if box_iou(np.array(box, np.float32), certain).max(initial=0) < 0.1)
     doubtful = seen & free
@@ -302,7 +302,7 @@ def _mixed(found: Segmentation, opinion: Opinion, window: Box, thresholds: tuple
             # DINOv2 adds to the score as far as it agrees, and takes from it as far as it is trusted.
             agreement = float((second * own).sum() / (own.sum() + 1e-6))
             score += (1 - score) * agreement**2 / 2 - score * float(trust.mean()) * (1 - agreement) ** 2
-            if score >= _CERTAIN and silhouette.sum() < (_CLOSE_UP * min(opinion.grid)) ** 2:
+            if score >= CERTAIN and silhouette.sum() < (_CLOSE_UP * min(opinion.grid)) ** 2:
                 fringe |= (share >= strongest[near]) & is_arm[near]
             cells = np.where(silhouette, parts[near], fringe * np.uint8(FRINGE))
             origin = window[0] + near[1].start, window[1] + near[0].start, 0, 0
@@ -365,7 +365,7 @@ def _with_room(person: Detection, opinion: Opinion) -> Detection:
     """Of somebody uncertain, the segmenter often has only a part. Cover half a patch more, unless DINOv2 objects."""
     room = min(opinion.patch / 2, max(person.cells.shape) / 6)
     box, is_small = grown(person.box, int(room) + 1, opinion.grid), _is_small(person.box, opinion.grid)
-    if box is None or person.score >= (_SURE if is_small else _CERTAIN):
+    if box is None or person.score >= (_SURE if is_small else CERTAIN):
         return person
     near = imaging.distance_transform(person.within(box) == 0) <= room
     more = cropped((near & (is_small | (opinion.bound[slices(box)] >= _FAINT))) * np.uint8(FRINGE), box, 0.0)
@@ -374,7 +374,7 @@ def _with_room(person: Detection, opinion: Opinion) -> Detection:
 
 def _extended(person: Detection, more: Detection) -> Detection:
     """Add cells to somebody. If the segmenter is certain of their outline, these are only covered."""
-    return united(person, more.as_fringe() if person.score >= _CERTAIN else more)
+    return united(person, more.as_fringe() if person.score >= CERTAIN else more)
 
 
 def _has_head(person: Detection) -> bool:
@@ -396,7 +396,7 @@ def _merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Det
             merged.append(other)
         else:
             index = int(np.argmax(shares))
-            for number, each in enumerate(merged if merged[index].score < _CERTAIN else ()):
+            for number, each in enumerate(merged if merged[index].score < CERTAIN else ()):
                 if number != index and shared_cells(each, other):
                     other, merged[number] = _giving_way(other, each)
             merged[index] = _extended(merged[index], other)

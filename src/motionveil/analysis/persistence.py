@@ -37,10 +37,9 @@ from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .plausibility import has_face, share_under, within_frame, without_joints
-from .tuning import Tuning
+from .tuning import INSTANT, Tuning
 
 _CONTEXT = 2.0  # seconds before and after
-_INSTANT = 0.42  # seconds
 _NOISE = 2.0  # cells by which landmarks tremble
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
 _FLESH, _UNEXPLAINED = 0.6, (0.1, 0.25)  # in upper arms around bones; the same limits for the silhouette beyond that
@@ -308,7 +307,7 @@ def _is_flipped(track: Sequence[_Witness], index: int) -> bool:
 
     now, sides = track[index], (track[:index][::-1], track[index + 1 :])
     near = (next((each for each in side if each.person.has_joints), now) for side in sides)
-    return all(abs(each.time - now.time) < _INSTANT and trunk(each) @ trunk(now) < 0 for each in near)
+    return all(abs(each.time - now.time) < INSTANT and trunk(each) @ trunk(now) < 0 for each in near)
 
 
 def _for_head(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:

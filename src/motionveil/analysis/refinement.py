@@ -1,6 +1,6 @@
 """Refines tracks with the whole shot known. These functions read keyframes only: no pixels, and no networks.
 
-`summarise` and `resolve` decide who is who. `keyed`, `carried` and `numbered` then sweep over the keyframes.
+`summarise` and `resolve` decide who is who. `keyed` and `numbered` then sweep over the keyframes.
 """
 
 from __future__ import annotations
@@ -12,9 +12,8 @@ from itertools import combinations, pairwise
 
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Mask
+from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import HANDS, size_of_hand
-from ..scene.motion import displacements, is_small, shift_of, step_between
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -26,21 +25,13 @@ from ..scene.scene import (
     Sighting,
     Track,
     area,
-    cropped,
-    has_values,
     intersection,
     joined_spans,
-    shared_cells,
-    slices,
-    united,
-    whole,
 )
-from .tracking import hides, similarity
-from .tuning import Tuning
+from .tracking import are_at_one_depth, hides, length_of, similarity
+from .tuning import INSTANT, Tuning
 
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
-_CERTAIN = 0.65  # score from which a single sighting gets a figure
-_INSTANT = 0.42  # seconds
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -60,7 +51,6 @@ class Summary:
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
-    is_missed: bool = False  # whether a later keyframe of its shot lacks it
     number: int = 0  # see `Detection.number`
 
     @property
@@ -81,18 +71,12 @@ class Summary:
     def is_convincing(self, tuning: Tuning) -> bool:
         return self.score >= tuning.convincing
 
-    @property
-    def is_glimpse(self) -> bool:
-        """Whether it is uncertain, and seen just once in the middle of a shot. That is mostly a shadow or a thing."""
-        is_once = self.start == self.end and self.is_missed and self.last_index > self.shot
-        return bool(is_once and self.score < _CERTAIN)
-
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
         """What splits off somebody only for instants, or for a moment without their landmarks, gets no figure."""
         seconds = sum(last.time - first.time for first, last in self.runs)
         hosts = [others[key] for key in self.contacts if key in others and others[key].has_landmarks]
         if all(
-            last.time - first.time <= _INSTANT
+            last.time - first.time <= INSTANT
             and last.time in self.occluded
             and any(each.start < first.time and last.time < each.end for each in hosts)
             for first, last in self.runs
@@ -125,7 +109,6 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
                 summary.histogram = weighted if summary.histogram is None else summary.histogram + weighted
         for each in before.detections if before else ():
             if each.track in summaries and summaries[each.track].last_index < keyframe.index:
-                summaries[each.track].is_missed = True
                 for other in (other for other in keyframe.detections if hides(other, each, tuning)):
                     summaries[each.track].contacts.setdefault(other.track, keyframe.time)
                     summaries[each.track].occluded.add(summaries[each.track].end)
@@ -162,7 +145,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
             continue
         resolved[key] = track = max(earlier, key=lambda each: similarity(each.colours, piece.colours))
         assert track.histogram is not None and piece.histogram is not None  # noqa: PT018
-        track.runs, track.contacts = track.runs + piece.runs, piece.contacts | track.contacts
+        track.runs, track.contacts = sorted(track.runs + piece.runs), piece.contacts | track.contacts
         track.occluded |= piece.occluded
         track.handedness += piece.handedness
         track.has_landmarks |= piece.has_landmarks
@@ -175,16 +158,21 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
 
 
 def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
-    """Whether a piece begins after a track has ended, near it, and in the same clothes."""
-    if track.histogram is None or piece.histogram is None or piece.start <= track.end:
+    """Whether a piece begins near where a track has paused, in the same clothes, and is never seen with it."""
+    if track.histogram is None or piece.histogram is None or not (track.has_landmarks or piece.start > track.end):
         return False
-    last, first = track.runs[-1][1].box, piece.runs[0][0].box
+    if any(two[0].time <= one[1].time for one, two in pairwise(sorted(track.runs + piece.runs))):
+        return False
+    last, first = max(each for _, each in track.runs if each.time < piece.start).box, piece.runs[0][0].box
+    if not any(are_at_one_depth(*map(length_of, each)) for each in ((last, first), (track.best.box, piece.best.box))):
+        return False
     height = max(last[3] - last[1], first[3] - first[1])
-    is_near = np.hypot(*(_centre(last) - _centre(first))) <= tuning.join_distance * height
+    is_near = np.hypot(*(centre_of(last) - centre_of(first))) <= tuning.join_distance * height
     return bool(is_near) and similarity(track.colours, piece.colours) >= tuning.same_colours
 
 
-def _centre(box: Box) -> Float32Array:
+def centre_of(box: Box) -> Float32Array:
+    """The x and y of the middle of a box."""
     return np.array([(box[0] + box[2]) / 2, (box[1] + box[3]) / 2], np.float32)
 
 
@@ -215,7 +203,7 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
     first = {summary: key for key, summary in reversed([*summaries.items()])}
     for keyframe in keyframes:
         detections = [replace(each, track=first[summaries[each.track]]) for each in keyframe.detections]
-        for piece in [each for each in detections if each.has_joints and not summaries[each.track].number]:
+        for piece in [each for each in detections if not summaries[each.track].number]:
             hosts = (summaries[key] for key in summaries[piece.track].contacts)
             absent = (each for each in hosts if each.number and all(first[each] != one.track for one in detections))
             if host := next((each for each in absent if _fills_gap(piece, keyframe.time, each, tuning)), None):
@@ -224,10 +212,11 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
 
 
 def _fills_gap(piece: Detection, time: float, track: Summary, tuning: Tuning) -> bool:
-    """Whether a detection lies between the ends of a gap in a track, and has its colours."""
-    gap = _gap_at(time, track, tuning)
+    """Whether a detection lies between the ends of a gap in a track, and has its colours and joints or size."""
+    gap = gap_at(time, track, tuning)
     is_between = gap is not None and all(intersection(each.box, piece.box) for each in gap)
-    return is_between and similarity(piece.colours, track.colours) >= tuning.same_colours
+    is_whole = piece.has_joints or any(0.5 < area(piece.box) / area(each.box) < 2 for each in gap or ())
+    return is_between and is_whole and similarity(piece.colours, track.colours) >= tuning.same_colours
 
 
 def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:
@@ -238,113 +227,12 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        each = replace(each, is_hand=summary.handedness > 0, is_glimpse=summary.is_glimpse)
+        each = replace(each, is_hand=summary.handedness > 0)
         detections.append(replace(each, number=summary.number, is_recognised=is_recognised))
     return replace(keyframe, detections=tuple(detections))
 
 
-@dataclass(frozen=True)
-class _Missing:
-    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells."""
-
-    seen: Detection
-    time: float
-    place: Detection
-    unchanged: Mask
-
-
-def carried(
-    keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tuning: Tuning, *, backwards: bool = False
-) -> Iterator[Keyframe]:
-    """Cover those whom the networks missed, in the keyframes that follow a detection, or that precede it.
-
-    Through a gap, they are followed by flow from both ends, and the straight way between these is covered too.
-    Otherwise they are still there while their place is unchanged. backwards: whether keyframes come in reverse order.
-    """
-    missing: dict[int, _Missing] = {}
-    before = None
-    for keyframe in keyframes:
-        later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
-        found = [each for each in keyframe.detections if not each.is_assumed]
-        if later.is_fading and later.flows is not None:  # networks see only parts of those who fade
-            found = [
-                united(each, missing[each.track].place.as_fringe()) if each.track in missing else each for each in found
-            ]
-        missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
-        assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
-        flow = None
-        if missing and later.flows is not None:
-            to_earlier, to_later = displacements(later.flows)
-            flow = to_earlier[-1] if backwards else to_later[0]
-        for key, last in [*missing.items()]:
-            del missing[key]
-            if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
-                missing[key] = now[0]
-                gap = _gap_at(keyframe.time, summaries.get(key), tuning)
-                share = abs(keyframe.time - now[0].time) / (gap[1].time - gap[0].time) if gap else 1.0
-                both = _between(now[1], assumed[key], min(share, 1.0)) if key in assumed else now[1]
-                assumed[key] = replace(both, is_assumed=True, colours=None, keypoints=None, head=None)
-        missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
-        before = keyframe
-        yield replace(keyframe, detections=(*found, *assumed.values()))
-
-
-def _followed(
-    last: _Missing, keyframe: Keyframe, later: Keyframe, flow: Float32Array, summary: Summary | None, tuning: Tuning
-) -> tuple[_Missing, Detection] | None:
-    """Follow somebody who is missing into a keyframe. Returns what is assumed there too; None if they are gone."""
-    gap = _gap_at(keyframe.time, summary, tuning)
-    place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
-    if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
-        return None
-    cells = place.cells > 0
-    is_single = len(later.times) == 1 and not later.is_fading
-    if is_single and changed_in(last.place, later)[cells].mean() > tuning.abrupt_share:
-        return None  # nothing is carried between unrelated frames
-    time = keyframe.time if later.is_fading and gap is None else last.time
-    now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later))
-    is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
-    has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
-    is_there = summary.is_convincing(tuning) and not has_left and now.unchanged[cells].mean() >= tuning.unchanged_share
-    is_brief = gap is not None and gap[1].time - gap[0].time <= tuning.gap_seconds
-    is_behind = _is_behind(place, keyframe, tuning)
-    if not (is_there or is_brief or (gap and is_behind) or abs(keyframe.time - now.time) <= tuning.hold):
-        return None
-    # What is uncertain is covered, but no figure is made up for it.
-    is_still = is_there and now.unchanged[cells].mean() >= 1 - tuning.sliver / 2
-    is_evident = not is_behind and (is_brief or (is_still and not _may_have_left(last.seen, keyframe.grid[1])))
-    is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
-    assumed = place if is_evident else place.as_fringe()
-    if gap is not None:  # flow lags behind those who are small and fast
-        way = [
-            np.interp(keyframe.time, [each.time for each in gap], axis)
-            for axis in np.transpose([_centre(each.box) for each in gap])
-        ]
-        assumed = united(assumed, place.as_fringe().shifted(*(way - _centre(place.box))))
-    return now, assumed
-
-
-def _may_have_left(person: Detection, width: int) -> bool:
-    """Whether a side of the frame cuts somebody's head or, if none is seen, any of them."""
-    place = cropped(has_values(person.cells, HEAD).view(np.uint8), person.box, 0) or person
-    return place.left <= 0 or place.box[2] >= width
-
-
-def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
-    """Whether people who are detected leave no more than a sliver of a place visible."""
-    hidden = sum(shared_cells(place, each) for each in keyframe.detections if not each.is_assumed)
-    return bool(hidden >= (1 - tuning.sliver) * np.count_nonzero(place.cells))
-
-
-def changed_in(place: Detection, keyframe: Keyframe) -> Mask:
-    """`Keyframe.changed` inside the box of a detection; true outside the frame."""
-    changed = np.ones(place.cells.shape, bool)
-    if (inside := intersection(place.box, whole(keyframe.grid))) is not None:
-        changed[slices(inside, place.box)] = keyframe.changed[slices(inside)]
-    return changed
-
-
-def _gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
+def gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
     """The sightings before and after a time, if they are close enough to bridge; behind somebody, for longer."""
     runs = summary.runs if summary else []
     index = bisect_left(runs, time, key=lambda run: run[0].time)
@@ -354,14 +242,6 @@ def _gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
     is_occluded = summary is not None and before.time in summary.occluded
     longest = tuning.join_seconds if is_occluded and tuning.gap_seconds else tuning.gap_seconds
     return (before, after) if 0 < after.time - before.time <= longest else None
-
-
-def _between(one: Detection, two: Detection, share: float) -> Detection:
-    """Somebody who was followed from both ends of a gap, at this share of the way. The nearer end is drawn."""
-    near, far = (one, two) if share < 0.5 else (two, one)
-    if is_small(near) and near.silhouette.any() and far.silhouette.any():  # flow has followed only the camera
-        near = united(near.shifted(*(min(share, 1 - share) * step_between(near, far))), near.as_fringe())
-    return united(near, replace(far.as_fringe(), score=0))
 
 
 def doubts_of(
@@ -382,7 +262,7 @@ def doubts_of(
         pauses = (one[1] for one, two in pairwise(person.runs) if two[0].time - one[1].time > tuning.gap_seconds)
         events = {person.runs[0][0]: "appears"} | dict.fromkeys([*pauses, person.runs[-1][1]], "vanishes")
         for (time, box), event in events.items():
-            is_inside = (abs(_centre(box) / grid[::-1] - 0.5) < 0.5 - tuning.border).all()
+            is_inside = (abs(centre_of(box) / grid[::-1] - 0.5) < 0.5 - tuning.border).all()
             is_behind = time in person.occluded or time in person.contacts.values()
             if is_inside and time not in boundaries and not is_behind:
                 left, top, right, bottom = np.rint(box * scale).astype(int).tolist()

@@ -10,6 +10,7 @@ from itertools import compress, starmap
 import cv2
 import numpy as np
 
+from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import displacements, grown, moved
@@ -31,7 +32,7 @@ from .context import with_context
 from .limbs import with_calm_limbs
 from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
-from .tuning import Tuning
+from .tuning import CERTAIN, INSTANT, Tuning
 
 _HAND_AREA = 4.0  # of a hand with its forearm, at most, in squares of the length of its palm
 _REACH = 2.1  # keyframes before and after, at their usual distance
@@ -46,13 +47,43 @@ Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
+    originals, copies = fork(keyframes)
+    known = (replace(each, detections=tuple(map(Detection.without_guesses, each.detections))) for each in copies)
+    for keyframe, original in zip(_stages(known, tuning, is_live=is_live), originals, strict=True):
+        pairs = zip(keyframe.detections, original.detections, strict=True)
+        # Guesses get their parts back, so that a head stays covered when only heads are hidden.
+        people = (united(old, new) if old.is_glimpse and not new.silhouette.any() else new for new, old in pairs)
+        yield replace(keyframe, detections=tuple(people))
+
+
+def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
     seconds = _REACH * tuning.keyframe_seconds
     keyframes = plausible(keyframes)
     if is_live:  # the other steps would take ten more seconds
-        return starmap(_smoothed, with_context(keyframes, seconds))
+        return (_without_flashes(_smoothed(each, near), near) for each, near in with_context(keyframes, seconds))
+    keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = _with_jumps(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
     return starmap(_with_vagueness, with_context(with_calm_limbs(keyframes), _VAGUE_SECONDS))
+
+
+def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """Nobody appears for an instant within a shot. What does so, and is uncertain, is mostly a shadow or a piece."""
+
+    def is_flash(person: Detection) -> bool:
+        drawn = {time: each for time, each in _track_of(person, 0, near) if each.silhouette.any()}
+        start = max((each.time for each in near if each.time < keyframe.time and each.time not in drawn), default=None)
+        end = min((each.time for each in near if each.time > keyframe.time and each.time not in drawn), default=None)
+        if start is None or end is None or any(each.flows is None and start < each.time <= end for each in near):
+            return False
+        run = {time: each for time, each in drawn.items() if start < time < end}
+        is_uncertain = all(each.is_assumed or each.score < CERTAIN for each in run.values())
+        return bool(run) and is_uncertain and max(run) - min(run) <= INSTANT / 2
+
+    people = (
+        replace(each, is_glimpse=True) if each.number and is_flash(each) else each for each in keyframe.detections
+    )
+    return replace(keyframe, detections=tuple(people))
 
 
 def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:
@@ -66,7 +97,7 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         if not person.number or person.is_assumed:
             continue
         others = [each for each in keyframe.detections if each is not person and each.label == PERSON]
-        pieces = [each for each in others if not (each.number or each.is_assumed)]
+        pieces = [each for each in others if (each.is_glimpse or not each.number) and not each.is_assumed]
         if not pieces and (person.has_joints or not still.within(person.box)[person.cells == FRINGE].any()):
             continue
         track = [(time, each) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
@@ -80,10 +111,10 @@ def _with_lost_pieces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         is_theirs = earlier.silhouette & later.silhouette_in(box)
         is_free = still.within(box).view(bool) & (person.within(box) > 0) & (not person.has_joints)
         for other in (each for each in others if intersection(each.box, box)):
-            if other.number:
-                is_theirs = is_theirs & ~other.silhouette_in(box)
-            elif other in pieces:
+            if other in pieces:
                 is_free |= other.silhouette_in(box)
+            elif other.number:
+                is_theirs = is_theirs & ~other.silhouette_in(box)
         people[index] = united(person, cropped(earlier.cells * (is_theirs & is_free), box, 0) or person)
     return replace(keyframe, detections=tuple(people))
 

@@ -11,8 +11,10 @@ import numpy as np
 from .._core.types import Float32Array
 from ..networks.boxes import box_iou
 from ..scene.motion import displacements, shift_of
-from ..scene.scene import Detection, Keyframe, area, intersection, shared_cells
+from ..scene.scene import Box, Detection, Keyframe, area, intersection, shared_cells
 from .tuning import Tuning
+
+_FAR = 2.5  # ratio of the lengths of two people from which one is much farther away
 
 
 @dataclass(frozen=True)
@@ -22,6 +24,8 @@ class _Track:
     until: float  # the time up to which it waits
     best: float  # score
     is_new: bool  # whether it was detected only once
+    length: float  # the longest of its recent detections, in cells
+    is_passed: bool = False  # whether somebody much nearer hides it, so that the flow there is theirs
 
 
 class Tracker:
@@ -59,17 +63,22 @@ class Tracker:
             candidates = () if key in present or lost.best < self._tuning.convincing else detections
             host = max(candidates, key=lambda each: shared_cells(each, lost.expected), default=None)
             least = self._tuning.sliver * np.count_nonzero(lost.expected.cells)
-            if host is not None and host.label == lost.expected.label and shared_cells(host, lost.expected) >= least:
-                place = replace(host, track=key, colours=lost.expected.colours)
-                self._tracks[key] = replace(lost, expected=place, until=lost.time + self._tuning.join_seconds)
+            if host is None or host.label != lost.expected.label or shared_cells(host, lost.expected) < least:
+                self._tracks[key] = replace(lost, is_passed=False)
+            elif are_at_one_depth(lost.length, length_of(host.box)):
+                place, until = replace(host, track=key, colours=lost.expected.colours), self._tuning.join_seconds
+                self._tracks[key] = replace(lost, expected=place, until=lost.time + until, is_passed=False)
                 hosts.add(host.track)
+            else:
+                self._tracks[key] = replace(lost, is_passed=True)
         for key, each in present.items():
             track, memory = self._tracks.get(key), 1.0 if key in hosts else self._tuning.colour_memory
             if track is not None and track.expected.colours is not None and each.colours is not None:
                 histogram = memory * track.expected.colours**2 + (1 - memory) * each.colours**2
                 each = replace(each, colours=np.sqrt(histogram, dtype=np.float32))
             best = max(each.score, track.best if track else 0.0)
-            self._tracks[key] = _Track(each, time, time + self._tuning.patience, best, track is None)
+            length = max(length_of(each.box), track.length * 0.5 ** abs(time - track.time) if track else 0.0)
+            self._tracks[key] = _Track(each, time, time + self._tuning.patience, best, track is None, length)
 
     def _advance(self, keyframe: Keyframe) -> None:
         """Move the tracks to a keyframe, and end those that have waited too long."""
@@ -78,7 +87,9 @@ class Tracker:
             return
         onwards = displacements(keyframe.flows)[1][0]
         self._tracks = {
-            key: replace(track, expected=track.expected.shifted(*shift_of(track.expected, onwards, keyframe.grid)))
+            key: track
+            if track.is_passed
+            else replace(track, expected=track.expected.shifted(*shift_of(track.expected, onwards, keyframe.grid)))
             for key, track in self._tracks.items()
             if keyframe.times[0] <= track.until or track.time == self._time
         }
@@ -129,6 +140,16 @@ def untracked(keyframe: Keyframe) -> Keyframe:
 def similarity(colours: Float32Array | None, others: Float32Array | None) -> float:
     """The Bhattacharyya coefficient of two `Detection.colours`, from 0 to 1; 1 if one is unknown."""
     return 1.0 if colours is None or others is None else float(colours @ others)
+
+
+def length_of(box: Box) -> int:
+    """The longer side of a box."""
+    return max(box[2] - box[0], box[3] - box[1])
+
+
+def are_at_one_depth(length: float, other: float) -> bool:
+    """Whether people of these lengths may be about equally far from the camera."""
+    return max(length, other) < _FAR * min(length, other)
 
 
 def hides(detection: Detection, other: Detection, tuning: Tuning) -> bool:

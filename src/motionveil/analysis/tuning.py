@@ -2,6 +2,9 @@
 
 from dataclasses import dataclass
 
+INSTANT = 0.42  # seconds: two keyframes at their usual distance
+CERTAIN = 0.65  # score from which a silhouette is taken as it is
+
 
 @dataclass(frozen=True)
 class Tuning:

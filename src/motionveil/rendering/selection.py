@@ -236,11 +236,12 @@ class Selection:
         covered = cells_of(_views(people), grid, _ALL if len(parts) == len(BODY_PARTS) else parts, margin)
         # A hidden person's margin gives way to whoever is kept, but none of their cells does.
         theirs = cells_of(_views(people if shown else ()), grid, _ALL)
-        kept = cells_of(_views(shown), grid, _ALL[:-1]) & ~theirs
+        seen = [each.without_guesses() for each in _views(shown)]
+        kept = cells_of(seen, grid, _ALL[:-1]) & ~theirs
         covered |= cells_of(_views(shown), grid, parts) & theirs  # a fringe has no names for its parts
         if shown:  # what is probably nobody, and only assumed to be there, gives way to a head that is seen
             others = (each for each in _views(people) if each.number or not each.is_assumed)
-            kept |= cells_of(map(Detection.as_drawn, _views(shown)), grid, HEAD) & ~cells_of(others, grid, _ALL)
+            kept |= cells_of(map(Detection.as_drawn, seen), grid, HEAD) & ~cells_of(others, grid, _ALL)
         what = np.zeros(grid, np.uint8)
         silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
         for each in silhouettes:

@@ -48,7 +48,8 @@ class Subject:
         box = grown(self.box, 2, grid)
         if box is None or sum(self.weights) < 0.5:
             return None
-        cells = [(each := view.as_drawn().within(box)) * has_values(each, parts) for view in self.views]
+        drawn = (view.without_guesses().as_drawn().within(box) for view in self.views)
+        cells = [each * has_values(each, parts) for each in drawn]
         first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))
         share = max(0.7, self.weights[0] / sum(self.weights))  # the first view prevails, or both would be translucent
         shares = cv2.addWeighted(first, share, last, 1 - share, 0, dtype=cv2.CV_32F)

@@ -54,7 +54,7 @@ class Detection:
         is_recognised: Whether its colours fit its own track at least as well as any other.
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
-        is_glimpse: Whether its track is a single uncertain sighting. It is covered like anybody, but gets no figure.
+        is_glimpse: Whether it is too brief or uncertain for a figure. Its parts are covered like those of anybody.
     """
 
     left: int
@@ -101,6 +101,10 @@ class Detection:
     def as_fringe(self) -> Detection:
         """A copy that is covered, but not drawn."""
         return replace(self, cells=(self.cells > 0) * np.uint8(FRINGE))
+
+    def without_guesses(self) -> Detection:
+        """Itself, or a copy without a silhouette if it is only assumed, and may well be gone."""
+        return replace(self.as_fringe(), is_glimpse=False) if self.is_assumed and self.is_glimpse else self
 
     def silhouette_in(self, box: Box) -> Mask:
         """(h, w), its silhouette in any box."""

@@ -236,7 +236,9 @@ class Action:
     def _draw(self, label: str, patches: Iterable[Patch], track: Track | None = None) -> None:
         found, times = dict[int, Detection](), list[float]()
         for keyframe, detection in patches:
-            found[keyframe.index] = replace(detection, is_assumed=False, is_recognised=True, colours=None)
+            found[keyframe.index] = replace(
+                detection, is_assumed=False, is_glimpse=False, is_recognised=True, colours=None
+            )
             times.append(keyframe.time)
             self.video.report(
                 "Following",

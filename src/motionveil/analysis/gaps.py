@@ -1,0 +1,173 @@
+"""Covers those whom the networks miss, wholly or in part. These functions sweep over keyframes in either order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from .._core.types import Float32Array, Mask
+from ..scene.motion import displacements, is_small, shift_of, step_between
+from ..scene.scene import (
+    HEAD,
+    Detection,
+    Keyframe,
+    area,
+    cropped,
+    has_values,
+    intersection,
+    shared_cells,
+    slices,
+    united,
+    whole,
+)
+from .refinement import Summary, centre_of, gap_at
+from .tuning import INSTANT, Tuning
+
+
+@dataclass(frozen=True)
+class _Missing:
+    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells."""
+
+    seen: Detection
+    time: float
+    place: Detection
+    unchanged: Mask
+
+
+def carried(
+    keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tuning: Tuning, *, backwards: bool = False
+) -> Iterator[Keyframe]:
+    """Cover those whom the networks missed, in the keyframes that follow a detection, or that precede it.
+
+    Through a gap, they are followed by flow from both ends, and the straight way between these is covered too.
+    Otherwise they are still there while their place is unchanged. backwards: whether keyframes come in reverse order.
+    """
+    return _with_still_parts(
+        _with_missing(keyframes, summaries, tuning, backwards=backwards), tuning, backwards=backwards
+    )
+
+
+def _with_missing(
+    keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tuning: Tuning, *, backwards: bool
+) -> Iterator[Keyframe]:
+    missing: dict[int, _Missing] = {}
+    before = None
+    for keyframe in keyframes:
+        later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
+        found = [each for each in keyframe.detections if not each.is_assumed]
+        if later.is_fading and later.flows is not None:  # networks see only parts of those who fade
+            found = [
+                united(each, missing[each.track].place.as_fringe()) if each.track in missing else each for each in found
+            ]
+        missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
+        assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
+        flow = _onwards(later, backwards=backwards) if missing else None
+        for key, last in [*missing.items()]:
+            del missing[key]
+            if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
+                missing[key] = now[0]
+                gap = gap_at(keyframe.time, summaries.get(key), tuning)
+                share = abs(keyframe.time - now[0].time) / (gap[1].time - gap[0].time) if gap else 1.0
+                both = _between(now[1], assumed[key], min(share, 1.0)) if key in assumed else now[1]
+                assumed[key] = replace(both, is_assumed=True, colours=None, keypoints=None, head=None)
+        missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
+        before = keyframe
+        yield replace(keyframe, detections=(*found, *assumed.values()))
+
+
+def _followed(
+    last: _Missing, keyframe: Keyframe, later: Keyframe, flow: Float32Array, summary: Summary | None, tuning: Tuning
+) -> tuple[_Missing, Detection] | None:
+    """Follow somebody who is missing into a keyframe. Returns what is assumed there too; None if they are gone."""
+    gap = gap_at(keyframe.time, summary, tuning)
+    place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
+    if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
+        return None
+    cells = place.cells > 0
+    is_single = len(later.times) == 1 and not later.is_fading
+    if is_single and changed_in(last.place, later)[cells].mean() > tuning.abrupt_share:
+        return None  # nothing is carried between unrelated frames
+    time = keyframe.time if later.is_fading and gap is None else last.time
+    now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later))
+    is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
+    has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
+    # The fringe is mostly background, which stays when they go. It changes when something passes in front of them.
+    around, own = (now.unchanged[each if each.any() else cells].mean() for each in (cells, place.silhouette))
+    is_in_view = not has_left and around >= tuning.unchanged_share
+    is_there = summary.is_convincing(tuning) and is_in_view and own >= tuning.unchanged_share
+    is_brief = gap is not None and gap[1].time - gap[0].time <= tuning.gap_seconds
+    is_behind = _is_behind(place, keyframe, tuning)
+    if not (is_there or is_brief or (gap and is_behind) or abs(keyframe.time - now.time) <= tuning.hold):
+        return None
+    # What is uncertain is covered, but no figure is made up for it.
+    is_still = is_there and (around >= 1 - tuning.sliver / 2 or summary.start < keyframe.time < summary.end)
+    is_still = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(last.seen, keyframe.grid[1])
+    is_evident = is_in_view and not is_behind and (is_brief or is_still)
+    is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
+    assumed = replace(place, is_glimpse=not is_evident)
+    if gap is not None:  # flow lags behind those who are small and fast
+        way = [
+            np.interp(keyframe.time, [each.time for each in gap], axis)
+            for axis in np.transpose([centre_of(each.box) for each in gap])
+        ]
+        assumed = united(assumed, place.as_fringe().shifted(*(way - centre_of(place.box))))
+    return now, assumed
+
+
+def _may_have_left(person: Detection, width: int) -> bool:
+    """Whether a side of the frame cuts somebody's head or, if none is seen, any of them."""
+    place = cropped(has_values(person.cells, HEAD).view(np.uint8), person.box, 0) or person
+    return place.left <= 0 or place.box[2] >= width
+
+
+def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
+    """Whether people who are detected leave no more than a sliver of a place visible."""
+    hidden = sum(shared_cells(place, each) for each in keyframe.detections if not each.is_assumed)
+    return bool(hidden >= (1 - tuning.sliver) * np.count_nonzero(place.cells))
+
+
+def changed_in(place: Detection, keyframe: Keyframe) -> Mask:
+    """`Keyframe.changed` inside the box of a detection; true outside the frame."""
+    changed = np.ones(place.cells.shape, bool)
+    if (inside := intersection(place.box, whole(keyframe.grid))) is not None:
+        changed[slices(inside, place.box)] = keyframe.changed[slices(inside)]
+    return changed
+
+
+def _between(one: Detection, two: Detection, share: float) -> Detection:
+    """Somebody who was followed from both ends of a gap, at this share of the way. The nearer end is drawn."""
+    near, far = (one, two) if share < 0.5 else (two, one)
+    if is_small(near) and near.silhouette.any() and far.silhouette.any():  # flow has followed only the camera
+        near = united(near.shifted(*(min(share, 1 - share) * step_between(near, far))), near.as_fringe())
+    return united(near, replace(far if near.is_glimpse else far.as_fringe(), score=0))
+
+
+def _with_still_parts(keyframes: Iterable[Keyframe], tuning: Tuning, *, backwards: bool) -> Iterator[Keyframe]:
+    """If only a part is found of a body that joints have confirmed, cover the rest while its place is unchanged."""
+    bodies, before = dict[int, tuple[Detection, Mask]](), None  # each with its unchanged cells
+    for keyframe in keyframes:
+        later = (before if backwards else keyframe) or keyframe
+        found = {each.track: each for each in keyframe.detections}
+        known, bodies = bodies, {}
+        for key, person in found.items():
+            if person.has_joints:
+                bodies[key] = replace(person, score=0), person.silhouette
+            elif key in known and later.flows is not None:
+                body, unchanged = bodies[key] = known[key][0], known[key][1] & ~changed_in(known[key][0], later)
+                rest = body.silhouette & (person.within(body.box) == 0)
+                is_inside = body.silhouette_in(person.box)[person.silhouette].sum() > 0.7 * person.silhouette.sum()
+                is_part = is_inside and rest.sum() > tuning.sliver * body.silhouette.sum()
+                if is_part and unchanged[rest].mean() >= 1 - tuning.sliver:
+                    found[key] = united(person, body.as_fringe())
+        before = keyframe
+        yield replace(keyframe, detections=tuple(found.values()))
+
+
+def _onwards(later: Keyframe, *, backwards: bool) -> Float32Array | None:
+    """The flow between a keyframe and the one before it, in the direction of a sweep; None at a cut."""
+    if later.flows is None:
+        return None
+    to_earlier, to_later = displacements(later.flows)
+    return to_earlier[-1] if backwards else to_later[0]

@@ -1,0 +1,71 @@
+"""What is covered and what is drawn while the networks miss somebody."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.gaps import carried
+from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
+from motionveil.rendering.cover import cells_of
+from motionveil.scene.frames import Subject
+from motionveil.scene.scene import FRINGE, HEAD, Box, Detection, Keyframe, slices, whole
+
+from .test_persistence import walker
+from .test_smoothing import TORSO
+
+GRID, NOWHERE = (200, 200), (0, 0, 0, 0)
+
+
+def somebody() -> Detection:
+    """Their silhouette is (50, 50, 70, 110), within a wide fringe."""
+    cells = np.full((60, 20), TORSO, np.uint8)
+    cells[:12] = HEAD[0]
+    return Detection(35, 35, np.pad(cells, 15, constant_values=FRINGE), 0.9, track=1)
+
+
+def refined(people: Sequence[Detection | None], changed: Box) -> list[Keyframe]:
+    """Five keyframes a second, in all of which this box changes."""
+    mask, flows, summaries = np.zeros(GRID, bool), np.zeros((2, 20, 20, 2), np.float32), dict[int, Summary]()
+    mask[slices(changed)], tuning = True, Tuning()
+    keyframes = [
+        Keyframe(2 * index, (index / 5 - 0.1, index / 5), flows if index else None, mask, (each,) if each else ())
+        for index, each in enumerate(people)
+    ]
+    list(summarise(keyframes, summaries, tuning))
+    tracks = resolve(summaries, tuning)
+    keyframes = [*carried([*carried(keyframes, tracks, tuning)][::-1], tracks, tuning, backwards=True)]
+    return [*smoothed((numbered(each, tracks, tuning) for each in keyframes[::-1]), tuning)]
+
+
+def has_figure(keyframe: Keyframe) -> bool:
+    figure = Subject(keyframe.detections, [1.0]).silhouette(GRID, range(1, FRINGE))
+    return figure is not None and figure.number > 0
+
+
+@pytest.mark.parametrize(("changed", "count"), [(NOWHERE, 1), ((50, 50, 70, 110), 0)])
+def test_an_unchanged_fringe_does_not_keep_the_cover_of_somebody_who_is_gone(changed: Box, count: int) -> None:
+    assert len(refined([somebody(), *[None] * 9], changed)[-1].detections) == count
+
+
+@pytest.mark.parametrize(("changed", "is_drawn"), [((50, 50, 70, 110), True), (whole(GRID), False)])
+def test_nobody_is_drawn_on_a_car_that_passes_in_front_of_them(changed: Box, is_drawn: bool) -> None:
+    assert has_figure(refined([somebody(), None, None, None, somebody()], changed)[2]) == is_drawn
+
+
+def test_a_head_stays_covered_just_before_and_after_a_track() -> None:
+    first, *_, last = refined([None, somebody(), somebody(), None], whole(GRID))
+    for each in first, last:
+        assert cells_of(each.detections, GRID, HEAD)[50:62, 50:70].all()
+        assert not has_figure(each)
+
+
+@pytest.mark.parametrize(("changed", "stays"), [(NOWHERE, True), (whole(GRID), False)])
+def test_a_still_body_stays_covered_when_only_its_top_is_found(changed: Box, stays: bool) -> None:
+    body = replace(somebody(), keypoints=walker().keypoints)
+    tops = [replace(somebody(), cells=body.cells[:35])] * 9
+    first, *_, last = refined([*tops, body, *tops], changed)
+    assert [each.detections[0].within((50, 50, 70, 110)).all() for each in (first, last)] == [stays] * 2
