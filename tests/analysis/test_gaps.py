@@ -10,7 +10,7 @@ from motionveil.analysis.gaps import carried
 from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
-from motionveil.rendering.cover import cells_of
+from motionveil.rendering.cover import cells_of, protected
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, HEAD, Box, Detection, Keyframe, slices, whole
 
@@ -46,7 +46,7 @@ def has_figure(keyframe: Keyframe) -> bool:
     return figure is not None and figure.number > 0
 
 
-@pytest.mark.parametrize(("changed", "count"), [(NOWHERE, 1), ((50, 50, 70, 110), 0)])
+@pytest.mark.parametrize(("changed", "count"), [(NOWHERE, 1), ((50, 62, 70, 110), 1), ((50, 50, 70, 110), 0)])
 def test_an_unchanged_fringe_does_not_keep_the_cover_of_somebody_who_is_gone(changed: Box, count: int) -> None:
     assert len(refined([somebody(), *[None] * 9], changed)[-1].detections) == count
 
@@ -69,3 +69,10 @@ def test_a_still_body_stays_covered_when_only_its_top_is_found(changed: Box, sta
     tops = [replace(somebody(), cells=body.cells[:35])] * 9
     first, *_, last = refined([*tops, body, *tops], changed)
     assert [each.detections[0].within((50, 50, 70, 110)).all() for each in (first, last)] == [stays] * 2
+
+
+def test_a_mask_of_objects_does_not_uncover_somebody_who_was_just_lost() -> None:
+    objects = np.zeros(GRID, bool)
+    objects[70:90, 50:70] = True
+    lost = Subject(refined([somebody(), None], whole(GRID))[-1].detections, [1.0])
+    assert protected([lost], objects, 2)[objects].all()

@@ -11,7 +11,7 @@ import pytest
 
 from motionveil.analysis.gaps import carried
 from motionveil.analysis.merging import separated
-from motionveil.analysis.refinement import Summary, resolve, summarise
+from motionveil.analysis.refinement import Summary, keyed, numbered, resolve, summarise
 from motionveil.analysis.tracking import Tracker, best_pairs
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
@@ -115,3 +115,13 @@ def test_tracks_that_take_turns_are_one_person_unless_they_meet_or_differ_in_siz
     frames = [tuple(people[key] for key in each) for each in [(1,), (2,), middle, (2,), (2,), (1,)]]
     list(summarise(tracked(frames, Tuning()), summaries, Tuning()))
     assert len({*resolve(summaries, Tuning()).values()}) == count
+
+
+@pytest.mark.parametrize("left", [40, 75])
+def test_a_stranger_in_the_same_clothes_does_not_pass_for_somebody_who_is_missed(left: int) -> None:
+    one, summaries = replace(person(40, 0), track=1, head=np.ones(10, np.float32)), dict[int, Summary]()
+    frames = [(one,), *[(replace(one, track=2, left=left),)] * 4, (one,)]
+    keyframes = [*summarise(tracked(frames, Tuning()), summaries, Tuning())]
+    tracks = resolve(summaries, Tuning())
+    (stranger,) = numbered([*keyed(keyframes, tracks, Tuning())][2], tracks, Tuning()).detections
+    assert (stranger.number, stranger.is_recognised) == ((1, False) if left == 40 else (2, True))

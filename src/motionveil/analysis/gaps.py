@@ -7,9 +7,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from .._core.types import Float32Array, Mask
+from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.motion import displacements, is_small, shift_of, step_between
 from ..scene.scene import (
+    FRINGE,
     HEAD,
     Detection,
     Keyframe,
@@ -24,6 +25,8 @@ from ..scene.scene import (
 )
 from .refinement import Summary, centre_of, gap_at
 from .tuning import INSTANT, Tuning
+
+_TORSO = 1 + BODY_PARTS.index("torso")
 
 
 @dataclass(frozen=True)
@@ -94,26 +97,39 @@ def _followed(
     is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
     has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
     # The fringe is mostly background, which stays when they go. It changes when something passes in front of them.
-    around, own = (now.unchanged[each if each.any() else cells].mean() for each in (cells, place.silhouette))
-    is_in_view = not has_left and around >= tuning.unchanged_share
-    is_there = summary.is_convincing(tuning) and is_in_view and own >= tuning.unchanged_share
+    masks = cells, place.silhouette, has_values(place.cells, HEAD)
+    around, *own = (now.unchanged[each].mean() for each in masks if each is cells or each.any())
+    is_in_view, returns = not has_left and around >= tuning.unchanged_share, summary.start < keyframe.time < summary.end
+    is_there = (
+        summary.is_convincing(tuning) and is_in_view and (returns or max(own, default=1) >= tuning.unchanged_share)
+    )
     is_brief = gap is not None and gap[1].time - gap[0].time <= tuning.gap_seconds
     is_behind = _is_behind(place, keyframe, tuning)
     if not (is_there or is_brief or (gap and is_behind) or abs(keyframe.time - now.time) <= tuning.hold):
         return None
     # What is uncertain is covered, but no figure is made up for it.
-    is_still = is_there and (around >= 1 - tuning.sliver / 2 or summary.start < keyframe.time < summary.end)
+    is_still = is_there and (around >= 1 - tuning.sliver / 2 or (returns and min(own, default=0) >= 1 - tuning.sliver))
     is_still = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(last.seen, keyframe.grid[1])
     is_evident = is_in_view and not is_behind and (is_brief or is_still)
     is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
-    assumed = replace(place, is_glimpse=not is_evident)
+    assumed = place = place if is_evident else _as_guess(place, last.seen)
     if gap is not None:  # flow lags behind those who are small and fast
         way = [
             np.interp(keyframe.time, [each.time for each in gap], axis)
             for axis in np.transpose([centre_of(each.box) for each in gap])
         ]
-        assumed = united(assumed, place.as_fringe().shifted(*(way - centre_of(place.box))))
+        assumed = united(assumed, (place.as_fringe() if is_evident else place).shifted(*(way - centre_of(place.box))))
     return now, assumed
+
+
+def _as_guess(place: Detection, seen: Detection) -> Detection:
+    """A place that gets no figure, and so no landmarks. Its parts take over the head that these have shown."""
+    cells = place.cells
+    if seen.head is not None:
+        x, y, radius = seen.head[:3] - (seen.left, seen.top, 0)
+        is_head = np.hypot(np.arange(len(cells))[:, None] - y, np.arange(cells.shape[1]) - x) <= 1.2 * radius
+        cells = np.where(is_head & has_values(cells, (_TORSO, FRINGE)), np.uint8(HEAD[0]), cells)
+    return replace(place, cells=cells, is_glimpse=True)
 
 
 def _may_have_left(person: Detection, width: int) -> bool:

@@ -51,6 +51,7 @@ class Summary:
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
+    turns: tuple[int, ...] = ()  # pieces that lie within it; they may be a stranger in the same clothes
     number: int = 0  # see `Detection.number`
 
     @property
@@ -145,6 +146,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
             continue
         resolved[key] = track = max(earlier, key=lambda each: similarity(each.colours, piece.colours))
         assert track.histogram is not None and piece.histogram is not None  # noqa: PT018
+        track.turns += (key,) * int(piece.start <= track.end)
         track.runs, track.contacts = sorted(track.runs + piece.runs), piece.contacts | track.contacts
         track.occluded |= piece.occluded
         track.handedness += piece.handedness
@@ -158,17 +160,35 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
 
 
 def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
-    """Whether a piece begins near where a track has paused, in the same clothes, and is never seen with it."""
-    if track.histogram is None or piece.histogram is None or not (track.has_landmarks or piece.start > track.end):
+    """Whether a piece begins near the end of a track or takes turns with it, at its depth and in the same clothes."""
+    if track.histogram is None or piece.histogram is None:
         return False
-    if any(two[0].time <= one[1].time for one, two in pairwise(sorted(track.runs + piece.runs))):
+    if piece.start <= track.end and not (track.has_landmarks and all(_takes_over(each, track) for each in piece.runs)):
         return False
-    last, first = max(each for _, each in track.runs if each.time < piece.start).box, piece.runs[0][0].box
+    last, first = track.runs[_runs_before(piece.start, track.runs) - 1][1].box, piece.runs[0][0].box
     if not any(are_at_one_depth(*map(length_of, each)) for each in ((last, first), (track.best.box, piece.best.box))):
         return False
     height = max(last[3] - last[1], first[3] - first[1])
     is_near = np.hypot(*(centre_of(last) - centre_of(first))) <= tuning.join_distance * height
     return bool(is_near) and similarity(track.colours, piece.colours) >= tuning.same_colours
+
+
+def _takes_over(run: Run, track: Summary) -> bool:
+    """Whether a run lies within a pause of a track, and is in its place at both ends."""
+    index = _runs_before(run[0].time, track.runs)
+    return index > 0 and all(
+        last.time < first.time and _share(last.box, first.box) >= 0.5
+        for (_, last), (first, _) in pairwise([track.runs[index - 1], run, *track.runs[index : index + 1]])
+    )
+
+
+def _share(box: Box, other: Box) -> float:
+    """The share of the smaller box that lies in the other."""
+    return area(intersection(box, other) or (0, 0, 0, 0)) / max(1, min(area(box), area(other)))
+
+
+def _runs_before(time: float, runs: Sequence[Run]) -> int:
+    return bisect_left(runs, time, key=lambda run: run[0].time)
 
 
 def centre_of(box: Box) -> Float32Array:
@@ -202,8 +222,13 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
     """Give the pieces of a track the identifier of the first. Who is missing gets a copy of their fragment."""
     first = {summary: key for key, summary in reversed([*summaries.items()])}
     for keyframe in keyframes:
-        detections = [replace(each, track=first[summaries[each.track]]) for each in keyframe.detections]
-        for piece in [each for each in detections if not summaries[each.track].number]:
+        detections = [
+            replace(
+                each, track=first[summaries[each.track]], is_recognised=each.track not in summaries[each.track].turns
+            )
+            for each in keyframe.detections
+        ]
+        for piece in [each for each in detections if each.has_joints and not summaries[each.track].number]:
             hosts = (summaries[key] for key in summaries[piece.track].contacts)
             absent = (each for each in hosts if each.number and all(first[each] != one.track for one in detections))
             if host := next((each for each in absent if _fills_gap(piece, keyframe.time, each, tuning)), None):
@@ -212,11 +237,10 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
 
 
 def _fills_gap(piece: Detection, time: float, track: Summary, tuning: Tuning) -> bool:
-    """Whether a detection lies between the ends of a gap in a track, and has its colours and joints or size."""
+    """Whether a detection lies between the ends of a gap in a track, and has its colours."""
     gap = gap_at(time, track, tuning)
     is_between = gap is not None and all(intersection(each.box, piece.box) for each in gap)
-    is_whole = piece.has_joints or any(0.5 < area(piece.box) / area(each.box) < 2 for each in gap or ())
-    return is_between and is_whole and similarity(piece.colours, track.colours) >= tuning.same_colours
+    return is_between and similarity(piece.colours, track.colours) >= tuning.same_colours
 
 
 def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:
@@ -228,14 +252,14 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
         each = replace(each, is_hand=summary.handedness > 0)
-        detections.append(replace(each, number=summary.number, is_recognised=is_recognised))
+        detections.append(replace(each, number=summary.number, is_recognised=each.is_recognised and is_recognised))
     return replace(keyframe, detections=tuple(detections))
 
 
 def gap_at(time: float, summary: Summary | None, tuning: Tuning) -> Run | None:
     """The sightings before and after a time, if they are close enough to bridge; behind somebody, for longer."""
     runs = summary.runs if summary else []
-    index = bisect_left(runs, time, key=lambda run: run[0].time)
+    index = _runs_before(time, runs)
     if not 0 < index < len(runs):
         return None
     before, after = runs[index - 1][1], runs[index][0]

@@ -83,7 +83,10 @@ def protected(people: Iterable[Subject], objects: Mask, margin: float) -> Mask:
     grid, cells = (objects.shape[0], objects.shape[1]), np.zeros_like(objects)
     for person in people:
         for view in person.views:
-            body, parts = view.silhouette_in(whole(grid)), (*HEAD, FRINGE) if view.head is None else HEAD
+            body, parts = (
+                view.without_guesses().silhouette_in(whole(grid)),
+                (*HEAD, FRINGE) if view.head is None else HEAD,
+            )
             is_taken = 2 * (body & objects).sum() >= body.sum()
             parts = tuple(range(1, FRINGE + 1)) if is_taken else parts
             # What is probably nobody, and only assumed to be there, gives way to an object that is seen.

@@ -57,6 +57,11 @@ def edited(keyframe: Keyframe, edits: Sequence[Edit], patches: Mapping[int, Dete
             keys = (edit.track, edit.into) if edit.kind == "relabel" else (edit.track,)
             own = [each for each in detections if each.track in keys]
             if edit.kind == "relabel" and own:
+                own = (
+                    own
+                    if all(each.is_assumed and each.is_glimpse for each in own)
+                    else [*map(Detection.without_guesses, own)]
+                )
                 own = [replace(reduce(united, own), track=edit.into, number=edit.number)]
             elif edit.kind == "draw" and index in patches:
                 own = [replace(patches[index], track=edit.track, number=edit.number, label=edit.label)]
