@@ -13,8 +13,8 @@ from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
 from ..scene.frames import Subject
 from ..scene.keypoints import (
     ANKLE,
+    COVERED,
     ELBOW,
-    FAINT,
     FINGERS,
     HANDS,
     INDEX,
@@ -30,7 +30,6 @@ from ..scene.keypoints import (
 from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, whole
 
-_COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -67,11 +66,11 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
     for side in (0, 1) if person.keypoints is not None else ():
         assert person.keypoints is not None
         arm, hand = person.keypoints[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)], person.keypoints[HANDS[side]]
-        if arm[2, 2] >= _COVERED:
+        if arm[2, 2] >= COVERED:
             stroke(arm, 0.18 * reach_of(person.keypoints))
         if (leg := person.keypoints[np.add([KNEE, ANKLE, TOE], side)])[:2, 2].min() >= VISIBLE:
             stroke(leg, 0.18 * reach_of(person.keypoints))
-        for finger in FINGERS if hand[0, 2] >= _COVERED else ():
+        for finger in FINGERS if hand[0, 2] >= COVERED else ():
             stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
 
 

@@ -244,6 +244,8 @@ class Selection:
             kept |= cells_of(map(Detection.as_drawn, seen), grid, HEAD) & ~cells_of(others, grid, _ALL)
         what = np.zeros(grid, np.uint8)
         silhouettes = [found for each in people if (found := each.silhouette(grid, parts)) is not None]
+        if len(parts) < len(BODY_PARTS):  # landmarks add to single parts
+            covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in silhouettes), grid, parts, margin)
         for each in silhouettes:
             cover_landmarks(covered, each)
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])

@@ -9,8 +9,22 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Silhouette
-from .keypoints import ANKLE, BODY, HANDS, HIP, KNEE, WRIST, Head, with_sides_of
+from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from .keypoints import (
+    ANKLE,
+    BODY,
+    COVERED,
+    HANDS,
+    HIP,
+    INDEX,
+    KNEE,
+    PINKY,
+    WRIST,
+    Head,
+    reach_of,
+    size_of_hand,
+    with_sides_of,
+)
 from .motion import displacements, flow_at, grown, is_small, moved, step_between
 from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
@@ -50,6 +64,9 @@ class Subject:
             return None
         drawn = (view.without_guesses().as_drawn().within(box) for view in self.views)
         cells = [each * has_values(each, parts) for each in drawn]
+        if not {*parts} >= {*range(1, FRINGE)}:
+            marked = self._marked(box, parts)
+            cells = [np.where(each, each, marked) for each in cells]
         first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))
         share = max(0.7, self.weights[0] / sum(self.weights))  # the first view prevails, or both would be translucent
         shares = cv2.addWeighted(first, share, last, 1 - share, 0, dtype=cv2.CV_32F)
@@ -60,6 +77,25 @@ class Subject:
         vagueness = float(np.average([view.vagueness for view in self.views], weights=self.weights))
         number = 0 if self.views[0].is_glimpse else self.views[0].number
         return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness)
+
+    def _marked(self, box: Box, parts: Collection[int]) -> UInt8Array:
+        """The cells in a box at which landmarks show the head or a hand. Masks often lack their names."""
+        cells = np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
+
+        def mark(start: Float32Array, end: Float32Array, width: float, value: int) -> None:
+            line = np.rint(np.array([start[:2], end[:2]]) - box[:2]).astype(np.int32)
+            cv2.polylines(cells, [line], False, value, int(np.clip(width, 1, 9_999)))
+
+        if {*parts} >= {*HEAD} and (head := self.head()) is not None:
+            mark(head, head, head[2], HEAD[0])
+        if _HAND in parts and (points := self.keypoints()) is not None:
+            for side, hand in enumerate(points[each] for each in HANDS):
+                wrist, knuckles = points[WRIST + side], points[[INDEX + side, PINKY + side]].mean(0)
+                if hand[0, 2] >= COVERED:
+                    mark(hand[0], hand[9], size_of_hand(hand) / 2, _HAND)
+                elif wrist[2] >= COVERED:
+                    mark(wrist, wrist + 1.8 * (knuckles - wrist), 0.28 * reach_of(points), _HAND)
+        return cells
 
     def head(self) -> Float32Array | None:
         """The values of a `Head`; None unless the nearer keyframe has one."""

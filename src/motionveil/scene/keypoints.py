@@ -23,6 +23,7 @@ FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15,
 VISIBLE = 0.5
 """The confidence from which a keypoint counts as seen."""
 FAINT = 0.375
+COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 """The confidence of a limb that may be there. It is covered, but not drawn."""
 
 
