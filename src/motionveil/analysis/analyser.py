@@ -235,7 +235,10 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
     fragments = {key for key, each in summaries.items() if not each.number}
-    forwards = carried(separated(keyed(scene.keyframes(), summaries, tuning), tuning, fragments), summaries, tuning)
+    meeting = separated(keyed(scene.keyframes(), summaries, tuning), tuning, fragments)
+    vague = fragments | {key for key, each in summaries.items() if not each.has_landmarks}
+    parting = separated(scene.keyframes(backwards=True), tuning, vague, backwards=True)
+    forwards = carried(scene.keyframes(), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {
         "tracks": [*tracks_of(summaries, tuning).values()],
@@ -243,7 +246,7 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         "shots": [start for start, _ in shots],
     }
     with_numbers = (numbered(each, summaries, tuning) for each in backwards)
-    scene.finish([forwards, with_numbers, smoothed(scene.keyframes(), tuning)], results)
+    scene.finish([meeting, parting, forwards, with_numbers, smoothed(scene.keyframes(), tuning)], results)
 
 
 def _flows(frames: Iterable[Frame]) -> Float32Array:

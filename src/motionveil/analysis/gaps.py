@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask
-from ..scene.motion import displacements, is_small, shift_of, step_between
+from ..scene.motion import flow_across, is_small, shift_of, step_between
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -66,7 +66,7 @@ def _with_missing(
             ]
         missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
         assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
-        flow = _onwards(later, backwards=backwards) if missing else None
+        flow = flow_across(later, backwards=backwards) if missing else None
         for key, last in [*missing.items()]:
             del missing[key]
             if flow is not None and (now := _followed(last, keyframe, later, flow, summaries.get(key), tuning)):
@@ -179,11 +179,3 @@ def _with_still_parts(keyframes: Iterable[Keyframe], tuning: Tuning, *, backward
                     found[key] = united(person, body.as_fringe())
         before = keyframe
         yield replace(keyframe, detections=tuple(found.values()))
-
-
-def _onwards(later: Keyframe, *, backwards: bool) -> Float32Array | None:
-    """The flow between a keyframe and the one before it, in the direction of a sweep; None at a cut."""
-    if later.flows is None:
-        return None
-    to_earlier, to_later = displacements(later.flows)
-    return to_earlier[-1] if backwards else to_later[0]

@@ -10,23 +10,30 @@ import numpy as np
 from .. import imaging
 from .._core.types import Mask
 from ..scene.keypoints import VISIBLE
-from ..scene.motion import displacements, shift_of
+from ..scene.motion import flow_across, shift_of
 from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, shared_cells
-from .tuning import Tuning
+from .tuning import INSTANT, Tuning
 
 
-def separated(keyframes: Iterable[Keyframe], tuning: Tuning, fragments: Container[int] = ()) -> Iterator[Keyframe]:
+def separated(
+    keyframes: Iterable[Keyframe], tuning: Tuning, fragments: Container[int] = (), *, backwards: bool = False
+) -> Iterator[Keyframe]:
     """Yield tracked keyframes in which those who touch have a silhouette each. No cell loses its cover or an owner.
 
     fragments: tracks that get no figure, so that their hosts are still drawn whole.
+    backwards: whether keyframes come in reverse order. Then those who part are divided, but no fragments.
     """
     before: dict[int, Detection] = {}
+    last, times = None, dict[int, float]()  # at which people were last detected
     for keyframe in keyframes:
+        later, last = (last if backwards else keyframe) or keyframe, keyframe
         found = {each.track: each for each in keyframe.detections}
         whole: dict[int, Detection] = {}
         lost = [key for key, each in before.items() if key not in found and each.score >= tuning.convincing]
-        if lost and found and keyframe.flows is not None:
-            flow = displacements(keyframe.flows)[1][0]
+        times = {key: times[key] for key in lost} | dict.fromkeys(found, keyframe.time)
+        if backwards:  # any earlier, they were mostly hidden
+            lost = [key for key in lost if key not in fragments and times[key] - keyframe.time <= INSTANT]
+        if lost and found and (flow := flow_across(later, backwards=backwards)) is not None:
             expected = {key: each.shifted(*shift_of(each, flow, keyframe.grid)) for key, each in before.items()}
             for key in sorted(lost, key=lambda key: key in fragments):
                 whole = found | whole if key in fragments else whole

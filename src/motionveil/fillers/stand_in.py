@@ -12,7 +12,7 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
-from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of
+from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, continued_behind, layers_of
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.skeleton import draw_skeleton
@@ -81,7 +81,8 @@ class StandIn:
             nonlocal clothes
             clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
             figures, scale = list[Figure](), len(picture) / len(hidden)
-            for person, outfit in people:
+            for index, (seen, outfit) in enumerate(people, 1):
+                person = continued_behind(seen, (each for each, _ in people[index:]))
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
@@ -102,10 +103,11 @@ class Skeleton(StandIn):
         return draw
 
 
-def _depth(person: Silhouette) -> tuple[bool, bool, int]:
+def _depth(person: Silhouette) -> tuple[bool, bool, int, float]:
     """Sorts people from back to front. Where two claim one place, joints and a face are the better evidence."""
     has_face = person.head is not None and Head(*person.head.tolist()).eyes >= 0
-    return person.keypoints is not None and bool(person.keypoints[BODY].any()), has_face, person.box[3]
+    chin = 0.0 if person.head is None else float(person.head[1:3].sum())  # decides if the frame cuts off their feet
+    return person.keypoints is not None and bool(person.keypoints[BODY].any()), has_face, person.box[3], chin
 
 
 def _still(person: Silhouette) -> Silhouette:

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
-from ..imaging import distance_transform
+from ..imaging import dilate, distance_transform
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -34,7 +34,7 @@ from ..scene.keypoints import (
     reach_of,
     size_of_hand,
 )
-from ..scene.scene import FRINGE, HEAD, has_values
+from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
 from .cloth import Cloth, Waist
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
@@ -44,7 +44,7 @@ COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (1
 WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
 TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
-_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
+_HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
@@ -126,6 +126,25 @@ def layers_of(
         elif side.opacity:
             layer = limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))
             yield _under_sleeve(layer, side, reach)._replace(opacity=side.opacity)
+
+
+def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:
+    """Somebody whose trunk goes on behind others. Their figures are slimmer than they are, and would leave a hole."""
+    others = [
+        Detection(*each.box[:2], each.parts, 0).within(person.box)
+        for each in nearer
+        if intersection(each.box, person.box)
+    ]
+    if not others or not (trunk := (person.parts == _TORSO) & (person.shares > 0.5)).any():
+        return person
+    outline = max(
+        cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0], key=cv2.contourArea
+    )
+    hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(outline), 1)
+    hidden = (hull > 0) & dilate(np.any(others, 0), 2) & (person.shares < 1)
+    return person._replace(
+        shares=np.maximum(person.shares, hidden), parts=np.where(hidden, np.uint8(_TORSO), person.parts)
+    )
 
 
 def _points(keypoints: Float32Array) -> list[complex]:
@@ -266,8 +285,10 @@ def _body(
         clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
         skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
         shape = cv2.subtract(shape, cv2.min(_around_fingers(hands, shape, window), skin))
-    if pose.head is None and not hands and person.box[1] > 0:
+    if pose.head is None and not hands:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
+        if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
+            hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
         colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
     sigma = max(0.6, (0.014 if pose.sides else 0.025) * size)
     shape = _without_crumbs(blurred(_without_holes(shape, 0.02 * size**2), sigma), 0.05 * size**2)

@@ -10,7 +10,7 @@ import numpy as np
 
 from .._core.types import Float32Array, Mask
 from ..imaging import Map, dilate, sample
-from .scene import Box, Detection, cropped, intersection, whole
+from .scene import Box, Detection, Keyframe, cropped, intersection, whole
 
 FLOW_STEPS = 16  # per cell of the flow, in which it is stored
 _BLOCK = 4  # cells of the flow
@@ -31,6 +31,14 @@ def displacements(flows: Sequence[Float32Array] | Float32Array) -> tuple[list[Fl
         inverse = -warped(backwards, -backwards)
         to_last.append(warped(to_last[-1], inverse) + inverse)
     return to_first, to_last[::-1]
+
+
+def flow_across(later: Keyframe, *, backwards: bool) -> Float32Array | None:
+    """The flow between a keyframe and the one before it, in the direction of a sweep; None at a cut."""
+    if later.flows is None:
+        return None
+    to_earlier, to_later = displacements(later.flows)
+    return to_earlier[-1] if backwards else to_later[0]
 
 
 def on_grid(flow: Float32Array, grid: tuple[int, ...]) -> Float32Array:
