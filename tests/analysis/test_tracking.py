@@ -125,3 +125,9 @@ def test_a_stranger_in_the_same_clothes_does_not_pass_for_somebody_who_is_missed
     tracks = resolve(summaries, Tuning())
     (stranger,) = numbered([*keyed(keyframes, tracks, Tuning())][2], tracks, Tuning()).detections
     assert (stranger.number, stranger.is_recognised) == ((1, False) if left == 40 else (2, True))
+
+
+def test_people_who_part_are_divided_for_an_instant_before() -> None:
+    both = replace(person(20, 0), cells=np.ones((80, 60), np.uint8))
+    keyframes = tracked([*[(both,)] * 4, (person(20, 0), person(50, 1))], Tuning())
+    assert [len(each.detections) for each in separated(keyframes[::-1], Tuning(), backwards=True)] == [2, 2, 2, 1, 1]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 import pytest
 
@@ -81,3 +82,27 @@ def test_a_dark_room_stays_dark_when_people_fill_the_frame() -> None:
         hidden[:12, :12], flow = index > 0, np.zeros((30, 40, 2), np.float32) if index else None
         filled = plate(image, hidden.copy(), flow, None, hidden.view(np.uint8))
     assert filled[60, 80].max() < 25
+
+
+@pytest.mark.parametrize("speed", [0.0, 0.25])
+def test_the_plate_follows_a_pan_that_is_too_slow_for_the_flow_without_looking_under_the_cover(speed: float) -> None:
+    generator = np.random.default_rng(0)
+    wall = cv2.resize(generator.integers(0, 255, (20, 24, 3), np.uint8), (240, 200), interpolation=cv2.INTER_CUBIC)
+    hidden, still, plates = np.zeros((200, 200), bool), np.zeros((40, 40, 2), np.float32), (CleanPlate(), CleanPlate())
+    for index in range(60):
+        hidden[70:130, 70:130] = index >= 30
+        frame = cv2.warpAffine(wall, np.array([[1, 0, -speed * index], [0, 1, 0]]), (200, 200))
+        images = frame, np.where(hidden[..., None], generator.integers(0, 255, frame.shape, np.uint8), frame)
+        one, two = (
+            plate(each, hidden, still, None, hidden.view(np.uint8)) for plate, each in zip(plates, images, strict=True)
+        )
+        assert (one == two).all()
+    assert cv2.absdiff(one, frame)[hidden].mean() < (12 if speed else 1)
+
+
+def test_a_car_that_passes_in_the_first_frame_is_no_background() -> None:
+    frames, flows = np.full((21, 160, 160, 3), 150, np.uint8), np.zeros((20, 32, 32, 2), np.float32)
+    frames[0, 60:100, 60:100], flows[0, 12:20, 12:20] = 0, (2, 0)
+    keyframes = [Keyframe(n, (n / 25,), flows if n else None, np.zeros((160, 160), bool)) for n in (0, 20)]
+    (plate,) = future_plates(clips_of(frames), keyframes, 0.0)
+    assert (plate[80, 80] == (150, 150, 150, 255)).all()

@@ -175,7 +175,7 @@ def _with_still_parts(keyframes: Iterable[Keyframe], tuning: Tuning, *, backward
                 rest = body.silhouette & (person.within(body.box) == 0)
                 is_inside = body.silhouette_in(person.box)[person.silhouette].sum() > 0.7 * person.silhouette.sum()
                 is_part = is_inside and rest.sum() > tuning.sliver * body.silhouette.sum()
-                if is_part and unchanged[rest].mean() >= 1 - tuning.sliver:
+                if is_part and unchanged[rest].mean() >= tuning.unchanged_share:
                     found[key] = united(person, body.as_fringe())
         before = keyframe
         yield replace(keyframe, detections=tuple(found.values()))

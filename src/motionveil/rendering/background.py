@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from functools import reduce
+from functools import partial, reduce
 from itertools import islice, takewhile
 
 import cv2
@@ -13,6 +13,7 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
 from ..scene.scene import FRINGE, Keyframe, union
+from .camera import View, largest_shift, rescaled
 from .cover import cells_of
 from .inpainting import inpainted, inpainted_along_edges
 
@@ -30,6 +31,9 @@ AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and betwe
 # Where no background is known yet, nothing outvotes somebody who is missed for a moment. So a place must be free of
 # silhouettes for this many keyframes, or frames, before it is first taken for background.
 _FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
+_LOOSE = 4.0  # cells of parallax up to which a later view still adds to a plate
+_SHEAR = 1.06  # ratio of the axes of a map from which it fits only the floor, and would tilt the walls
+_SLACK = 0.7  # cells by which a plate may lag behind the camera, as each move blurs it
 _RIM = 3  # cells around those silhouettes
 
 
@@ -44,8 +48,10 @@ def _camera_flow(flow: Float32Array, hidden: Mask) -> Float32Array | None:
     return camera_motion(flow, imaging.resize_map(hidden.view(np.uint8), flow.shape).astype(np.float32))
 
 
-def _matrix(motion: Float32Array, size: tuple[int, ...]) -> Float32Array:
+def _matrix(motion: Float32Array | None, size: tuple[int, ...]) -> Float32Array:
     """The map (3, 3) to the previous frame that `_camera_flow` describes, for a picture of this size."""
+    if motion is None:
+        return np.eye(3, dtype=np.float32)
     corners = np.array([[0, 0], [motion.shape[1] - 1, 0], [0, motion.shape[0] - 1]])
     scale, moved = np.divide(size[:2], motion.shape[:2])[::-1], corners + motion[corners[:, 1], corners[:, 0]]
     matrix = cv2.getAffineTransform(*(((each + 0.5) * scale - 0.5).astype(np.float32) for each in (corners, moved)))
@@ -58,9 +64,14 @@ def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
     return cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate)
 
 
-def _warped(plate: imaging.Map, matrix: Float32Array) -> imaging.Map:
-    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    return cv2.warpAffine(plate, matrix[:2], plate.shape[1::-1], flags=flags)
+def _warped(values: imaging.Map, matrix: Float32Array, grid: tuple[int, ...]) -> imaging.Map:
+    """A picture of any size, moved by a map (3, 3) to its cells. What is known of a plate does not wear away."""
+    warp = partial(cv2.warpAffine, values, rescaled(matrix, grid, values.shape)[:2], values.shape[1::-1])
+    smooth = warp(flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
+    if values.shape[2:] != (4,):
+        return smooth
+    is_known = cv2.extractChannel(smooth, 3) == 255
+    return cv2.copyTo(smooth, is_known.view(np.uint8), warp(flags=cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP))
 
 
 def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float) -> Iterator[UInt8Array]:
@@ -70,7 +81,7 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
     """
     frames = ((float(time), frame) for clip in clips for time, frame in zip(clip.pts, clip.frames, strict=True))
     time, frame = next(frames, (np.inf, None))
-    plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3), False
+    plate, start, last, matrix, is_open = None, 0.0, 0.0, np.eye(3, dtype=np.float32), False
     remaining = (each for each in keyframes if each.time >= time - 1e-4)
     following = [*islice(remaining, _FREE_KEYFRAMES - 1)]
     while following:
@@ -86,7 +97,7 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             break
         if plate is not None and keyframe.flows is not None:
             motion = _camera_flow(keyframe.flows.sum(0), union(keyframe.detections, keyframe.grid))
-            matrix = matrix if motion is None else matrix @ _matrix(motion, plate.shape)
+            matrix = matrix @ _matrix(motion, keyframe.grid)
             if time - last < _STEP:
                 continue
         room = 2.5 * margin * min(keyframe.grid) + 3
@@ -94,16 +105,41 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
         soon = (each for other in in_shot for each in other.detections)
         hidden = cells_of(keyframe.detections, keyframe.grid, range(1, FRINGE + 1), room)
         hidden |= imaging.dilate(cells_of(soon, keyframe.grid, range(1, FRINGE)), _RIM)
+        image = canvas_of(frame)
+        if following and following[0].flows is not None:  # what passes by is no background
+            flow = following[0].flows[0]
+            hidden |= _moving(flow, _camera_flow(flow, hidden), keyframe.grid)
         if plate is None or keyframe.flows is None:
-            image = canvas_of(frame)
             plate = _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
-            start, last, matrix, is_open = time, time, np.eye(3), True
+            start, last, matrix, is_open = time, time, np.eye(3, dtype=np.float32), True
         else:
-            later = _warped(_seen(canvas_of(frame), hidden, np.zeros_like(plate)), np.linalg.pinv(matrix))
-            cv2.copyTo(later, ((plate[..., 3] < later[..., 3]) & _agree(plate, later)).view(np.uint8), plate)
+            matrix = _add_view(plate, _seen(image, hidden, np.zeros_like(plate)), matrix, keyframe.grid)
             last = time if plate[::4, ::4, 3].min() < 255 else np.inf  # a complete plate is yielded at once
     if is_open and plate is not None:
         yield plate
+
+
+def _add_view(plate: UInt8Array, later: UInt8Array, guess: Float32Array, grid: tuple[int, int]) -> Float32Array:
+    """Fill what a plate (H, W, 4) lacks from a later one. Returns the map (3, 3) from there, given a guess at it.
+
+    Views are aligned with the plate itself, as errors would add up from one to the next.
+    """
+
+    def view(each: UInt8Array) -> View:
+        return View(each, imaging.resize_map(cv2.extractChannel(each, 3), grid) < 255)
+
+    def moved(matrix: Float32Array) -> UInt8Array:
+        return _warped(later, np.linalg.pinv(matrix), grid) if largest_shift(matrix, grid) > _SLACK else later
+
+    first, still = view(plate), np.eye(3, dtype=np.float32)
+    tries = ((first.map_from(view(moved(each)), still, cells), each) for each, cells in ((still, 1), (guess, _LOOSE)))
+    matrix = next((rest @ each for rest, each in tries if rest is not None), None)
+    if matrix is not None and np.linalg.cond(matrix[:2, :2]) > _SHEAR:
+        return matrix
+    if matrix is not None or largest_shift(guess, grid) < _PARALLAX * min(grid):
+        aligned = moved(guess if matrix is None else matrix)
+        cv2.copyTo(aligned, ((plate[..., 3] < aligned[..., 3]) & _agree(plate, aligned)).view(np.uint8), plate)
+    return guess if matrix is None else matrix
 
 
 def _agree(plate: UInt8Array, other: UInt8Array) -> Mask:
@@ -123,6 +159,7 @@ class CleanPlate:
 
     def __init__(self) -> None:
         self._plate: UInt8Array | None = None
+        self._view: View | None = None  # that to which the plate is aligned
         self._last: tuple[UInt8Array, Mask] | None = None  # the last result, and what was filled in it
         self._leads = np.zeros((1, 1), np.float32)  # by square, in frames
         self._free = np.zeros((1, 1), np.uint8)  # by cell, in frames
@@ -138,17 +175,12 @@ class CleanPlate:
         plate, size, unseen = self._plate, (image.shape[0], image.shape[1]), hidden
         if plate is None or flow is None:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
-            self._last, self._free = None, np.zeros(hidden.shape, np.uint8)
+            self._view, self._last, self._free = View(image, hidden), None, np.zeros(hidden.shape, np.uint8)
             self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
         else:
-            if (motion := _camera_flow(flow, hidden)) is not None:
-                plate, flow = _warped(plate, _matrix(motion, size)), flow - motion
-                self._leads = _warped(self._leads, _matrix(motion, self._leads.shape))
-                if self._last:
-                    cells = _warped(self._last[1] * np.uint8(255), _matrix(motion, hidden.shape)) == 255
-                    self._last = _warped(self._last[0], _matrix(motion, size)), cells
-                self._leads *= np.exp(-np.abs(motion).max() / min(motion.shape[:2]) / _PARALLAX)
-            unseen = hidden | _moving(flow, hidden.shape)  # what passes by is no background
+            motion = _camera_flow(flow, hidden)
+            plate = self._moved(plate, View(image, hidden), _matrix(motion, hidden.shape))
+            unseen = hidden | _moving(flow, motion, hidden.shape)  # what passes by is no background
         self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~imaging.dilate(what > 0, _RIM)
         is_new = imaging.dilate(imaging.resize_map(cv2.extractChannel(plate, 3), hidden.shape) < 255, 1)
         unseen = unseen | (is_new & (self._free < _FREE_FRAMES))
@@ -160,6 +192,24 @@ class CleanPlate:
             _steady(filled, self._last[0], hidden & self._last[1] & ~forget)
         self._last = (filled.copy(), hidden) if hidden.mean() > _CROWDED else None
         return filled
+
+    def _moved(self, plate: UInt8Array, view: View, guess: Float32Array) -> UInt8Array:
+        """Move a plate, and all that is known of it, into a view. guess: see `View.map_from`."""
+        measured, grid = self._view.map_from(view, guess) if self._view else None, self._free.shape
+        matrix = guess if measured is None else measured
+        shift = largest_shift(matrix, grid)
+        if measured is not None and shift < _SLACK:
+            return plate
+        self._view = view
+        if not shift:
+            return plate
+        self._leads = _warped(self._leads, matrix, grid) * np.float32(np.exp(-shift / min(grid) / _PARALLAX))
+        if self._last:
+            self._last = (
+                _warped(self._last[0], matrix, grid),
+                _warped(self._last[1] * np.uint8(255), matrix, grid) == 255,
+            )
+        return _warped(plate, matrix, grid)
 
     def _outvoted(self, image: UInt8Array, unseen: Mask, plate: UInt8Array) -> Mask:
         """Count the vote of an image. Returns the cells in which the plate differs from it, and still leads."""
@@ -181,9 +231,9 @@ def _steady(filled: UInt8Array, last: UInt8Array, hidden: Mask) -> None:
     cv2.blendLinear(last, filled, share, 1 - share, filled)
 
 
-def _moving(flow: Float32Array, grid: tuple[int, ...]) -> Mask:
-    """The cells that move, or are next to some that do."""
-    is_fast = cv2.magnitude(*cv2.split(flow)) > _STILL * min(flow.shape[:2])
+def _moving(flow: Float32Array, camera: Float32Array | None, grid: tuple[int, ...]) -> Mask:
+    """The cells that move against the camera, or are next to some that do."""
+    is_fast = cv2.magnitude(*cv2.split(flow if camera is None else flow - camera)) > _STILL * min(flow.shape[:2])
     return imaging.resize_map(imaging.dilate(is_fast, 2).view(np.uint8), grid) > 0
 
 

@@ -1,0 +1,71 @@
+"""Measures the motion of the camera from corners in the background. A scene's flow is too coarse for a slow pan."""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from .. import imaging
+from .._core.types import Float32Array, Mask, UInt8Array
+
+_CORNERS = 12, 120  # least and most
+_WINDOW = 13  # cells around a corner that are matched
+_MISMATCH = 12.0  # mean difference of a window in grey levels
+
+
+class View:
+    """What is visible of an image (H, W, 3 or 4), on the grid of its hidden cells (rows, columns)."""
+
+    def __init__(self, image: UInt8Array, hidden: Mask) -> None:
+        grey = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)
+        visible = cv2.resize((~hidden).view(np.uint8), grey.shape[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
+        self._grey = cv2.resize(cv2.copyTo(grey, visible, np.full_like(grey, 128)), hidden.shape[::-1])
+        self._clear = cv2.erode((~hidden).view(np.uint8), np.ones((_WINDOW + 2,) * 2, np.uint8))
+
+    @cached_property
+    def _corners(self) -> Float32Array:
+        half, clear = cv2.pyrDown(self._grey), np.ascontiguousarray(self._clear[::2, ::2])
+        corners = cv2.goodFeaturesToTrack(half, _CORNERS[1], 0.002, min(half.shape) / 14, mask=clear)
+        return 2 * np.array([] if corners is None else corners, np.float32).reshape(-1, 1, 2)
+
+    def map_from(self, later: View, guess: Float32Array, tolerance: float = 1.0) -> Float32Array | None:
+        """The affine map (3, 3) from the cells of another view to those of this one; None if few corners agree.
+
+        guess: the same, to within about ten cells. tolerance: in cells, for parallax.
+        Corners are followed as by Lucas and Kanade (1981).
+        """
+        if len(starts := self._corners) < _CORNERS[0]:
+            return None
+        ends = cv2.transform(starts, cv2.invertAffineTransform(guess[:2]))
+        ends, is_found, errors = cv2.calcOpticalFlowPyrLK(
+            self._grey,
+            later._grey,
+            starts,
+            ends,
+            winSize=(_WINDOW,) * 2,
+            maxLevel=2,
+            flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
+        )
+        is_clear = imaging.sample(later._clear, ends) > 0
+        good = is_clear & (is_found > 0) & (errors < _MISMATCH)
+        if good.sum() < _CORNERS[0]:
+            return None
+        matrix, fits = cv2.estimateAffine2D(ends[good], starts[good], ransacReprojThreshold=tolerance)
+        if matrix is None or fits.sum() < max(_CORNERS[0], is_clear.sum() / 3):
+            return None
+        return np.vstack([matrix, [0, 0, 1]]).astype(np.float32)
+
+
+def rescaled(matrix: Float32Array, grid: tuple[int, ...], size: tuple[int, ...]) -> Float32Array:
+    """A map (3, 3) between the cells of two grids, for pictures of another (height, width)."""
+    y, x = np.divide(size[:2], grid[:2])
+    scale = np.array([[x, 0, (x - 1) / 2], [0, y, (y - 1) / 2], [0, 0, 1]])
+    return np.asarray(scale @ matrix @ np.linalg.inv(scale), np.float32)
+
+
+def largest_shift(matrix: Float32Array, grid: tuple[int, ...]) -> float:
+    """How far a map (3, 3) moves any cell of a grid along an axis."""
+    corners = np.array([[0, grid[1], 0, grid[1]], [0, 0, grid[0], grid[0]], [1, 1, 1, 1]])
+    return float(np.abs(matrix @ corners - corners).max())

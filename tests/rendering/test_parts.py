@@ -1,0 +1,34 @@
+"""Parts that a mask does not show: those that only landmarks name, and those behind somebody else."""
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import BODY_PARTS
+from motionveil.rendering.figures import continued_behind
+from motionveil.rendering.selection import Selection, Where, _Choice
+from motionveil.scene.frames import SceneFrame, Subject
+from motionveil.scene.keypoints import BODY, HIP, KEYPOINTS, WRIST, Head
+from motionveil.scene.scene import FRINGE, HEAD, Detection
+
+GRID, TORSO = (200, 200), 1 + BODY_PARTS.index("torso")
+
+
+@pytest.mark.parametrize(("labels", "row"), [(["hand"], 150), ([BODY_PARTS[each - 1] for each in HEAD], 40)])
+def test_a_part_is_covered_and_drawn_where_only_landmarks_show_it(labels: list[str], row: int) -> None:
+    points, head = np.zeros((len(KEYPOINTS), 4), np.float32), np.array(Head(100, 40, 12, 0, 1, 0, 0, -1), np.float32)
+    points[BODY], points[WRIST:HIP, 1] = (100, 100, 1, 0), 150
+    person = Detection(60, 20, np.full((160, 80), TORSO, np.uint8), 0.9, number=1, keypoints=points, head=head)
+    frame = SceneFrame(0, GRID, None, [Subject([person], [1.0])])
+    covered, *_, drawn = Selection(Where(), labels=labels, margin=0.02)._cells(frame, _Choice(Where(), {}), GRID)
+    assert [each for each in (40, 100, 150) if covered[each, 100]] == [row]
+    assert len(drawn) == 1
+
+
+def test_a_trunk_goes_on_behind_somebody_else_but_not_behind_a_thing() -> None:
+    cells = np.full((100, 80), TORSO, np.uint8)
+    cells[20:40, :40] = cells[60:80, :40] = 0
+    people = Detection(2, 2, cells, 0.9), Detection(2, 22, cells[:20, :40], 0.9)
+    behind, nearer = (Subject([each], [1.0]).silhouette(GRID, range(1, FRINGE)) for each in people)
+    assert behind is not None
+    assert nearer is not None
+    assert continued_behind(behind, [nearer]).shares[[30, 70], 20].tolist() == [1, 0]
