@@ -130,4 +130,6 @@ def test_a_stranger_in_the_same_clothes_does_not_pass_for_somebody_who_is_missed
 def test_people_who_part_are_divided_for_an_instant_before() -> None:
     both = replace(person(20, 0), cells=np.ones((80, 60), np.uint8))
     keyframes = tracked([*[(both,)] * 4, (person(20, 0), person(50, 1))], Tuning())
-    assert [len(each.detections) for each in separated(keyframes[::-1], Tuning(), backwards=True)] == [2, 2, 2, 1, 1]
+    divided = [each.detections for each in separated(keyframes[::-1], Tuning(), backwards=True)]
+    assert [len(each) for each in divided] == [2, 2, 2, 1, 1]
+    assert not divided[1][1].is_recognised

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 from motionveil.rendering.background import CleanPlate, fill, future_plates
+from motionveil.rendering.camera import View
 from motionveil.scene.scene import Detection, Keyframe
 
 from ..conftest import clips_of
@@ -106,3 +107,10 @@ def test_a_car_that_passes_in_the_first_frame_is_no_background() -> None:
     keyframes = [Keyframe(n, (n / 25,), flows if n else None, np.zeros((160, 160), bool)) for n in (0, 20)]
     (plate,) = future_plates(clips_of(frames), keyframes, 0.0)
     assert (plate[80, 80] == (150, 150, 150, 255)).all()
+
+
+def test_a_ticker_is_not_taken_for_the_camera() -> None:
+    frame = np.full((360, 640, 3), 128, np.uint8)
+    frame[300:340] = cv2.resize(np.random.default_rng(0).integers(0, 255, (5, 80, 3), np.uint8), (640, 40))
+    first, second = (View(np.roll(frame, shift, 1), np.zeros((360, 640), bool)) for shift in (0, 2))
+    assert first.map_from(second, np.eye(3, dtype=np.float32)) is None

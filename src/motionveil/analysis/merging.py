@@ -11,7 +11,7 @@ from .. import imaging
 from .._core.types import Mask
 from ..scene.keypoints import VISIBLE
 from ..scene.motion import flow_across, shift_of
-from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, shared_cells
+from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, shared_cells, united
 from .tuning import INSTANT, Tuning
 
 
@@ -38,6 +38,8 @@ def separated(
             for key in sorted(lost, key=lambda key: key in fragments):
                 whole = found | whole if key in fragments else whole
                 found |= _divided(expected[key], found, expected, tuning)
+                if backwards and key in found:  # a mere guess must neither show anybody nor shrink the cover
+                    found[key] = replace(united(found[key], expected[key].as_fringe()), is_recognised=False)
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))
 

@@ -11,6 +11,7 @@ from .. import imaging
 from .._core.types import Float32Array, Mask, UInt8Array
 
 _CORNERS = 12, 120  # least and most
+_SPREAD = 0.15  # least share of the frame that they span; a small group may be a caption or a thing that moves
 _WINDOW = 13  # cells around a corner that are matched
 _MISMATCH = 12.0  # mean difference of a window in grey levels
 
@@ -55,7 +56,8 @@ class View:
         matrix, fits = cv2.estimateAffine2D(ends[good], starts[good], ransacReprojThreshold=tolerance)
         if matrix is None or fits.sum() < max(_CORNERS[0], is_clear.sum() / 3):
             return None
-        return np.vstack([matrix, [0, 0, 1]]).astype(np.float32)
+        spread = cv2.contourArea(cv2.convexHull(starts[good][fits[:, 0] > 0])) / self._grey.size
+        return np.vstack([matrix, [0, 0, 1]]).astype(np.float32) if spread >= _SPREAD else None
 
 
 def rescaled(matrix: Float32Array, grid: tuple[int, ...], size: tuple[int, ...]) -> Float32Array:
