@@ -67,7 +67,7 @@ def test_a_head_stays_covered_just_before_and_after_a_track() -> None:
 def test_a_still_body_stays_covered_when_only_its_top_is_found(changed: Box, stays: bool) -> None:
     body = replace(somebody(), keypoints=walker().keypoints)
     tops = [replace(somebody(), cells=body.cells[:35])] * 9
-    first, *_, last = refined([*tops, body, *tops], changed)
+    first, *_, last = refined([*tops, *[body] * 4, *tops], changed)
     assert [each.detections[0].within((50, 50, 70, 110)).all() for each in (first, last)] == [stays] * 2
 
 

@@ -163,12 +163,14 @@ def _between(one: Detection, two: Detection, share: float) -> Detection:
 def _with_still_parts(keyframes: Iterable[Keyframe], tuning: Tuning, *, backwards: bool) -> Iterator[Keyframe]:
     """If only a part is found of a body that joints have confirmed, cover the rest while its place is unchanged."""
     bodies, before = dict[int, tuple[Detection, Mask]](), None  # each with its unchanged cells
+    since: dict[int, float] = {}  # when people have had joints; those of a moment may be made up
     for keyframe in keyframes:
         later = (before if backwards else keyframe) or keyframe
         found = {each.track: each for each in keyframe.detections}
         known, bodies = bodies, {}
+        since = {key: since.get(key, keyframe.time) for key, each in found.items() if each.has_joints}
         for key, person in found.items():
-            if person.has_joints:
+            if key in since and abs(keyframe.time - since[key]) >= tuning.lasting_seconds:
                 bodies[key] = replace(person, score=0), person.silhouette
             elif key in known and later.flows is not None:
                 body, unchanged = bodies[key] = known[key][0], known[key][1] & ~changed_in(known[key][0], later)

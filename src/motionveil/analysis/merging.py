@@ -11,7 +11,7 @@ from .. import imaging
 from .._core.types import Mask
 from ..scene.keypoints import VISIBLE
 from ..scene.motion import flow_across, shift_of
-from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, shared_cells, united
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, has_values, shared_cells, united
 from .tuning import INSTANT, Tuning
 
 
@@ -37,9 +37,8 @@ def separated(
             expected = {key: each.shifted(*shift_of(each, flow, keyframe.grid)) for key, each in before.items()}
             for key in sorted(lost, key=lambda key: key in fragments):
                 whole = found | whole if key in fragments else whole
-                found |= _divided(expected[key], found, expected, tuning)
-                if backwards and key in found:  # a mere guess must neither show anybody nor shrink the cover
-                    found[key] = replace(united(found[key], expected[key].as_fringe()), is_recognised=False)
+                pair = _divided(expected[key], found, expected, tuning)
+                found |= _parted(expected[key], *pair.values()) if backwards and pair else pair
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))
 
@@ -64,6 +63,17 @@ def _divided(
     if host.has_joints and host.head is not None and any(each.has_joints and each.head is None for each in people):
         return {}
     return {each.track: each for each in people}
+
+
+def _parted(expected: Detection, piece: Detection, rest: Detection) -> dict[int, Detection]:
+    """The result of `_divided` before people part; empty if the piece is a speck on its host, or their only head."""
+    heads, sizes = (
+        [has_values(each.cells, parts).sum() for each in (piece, rest)] for parts in (HEAD, range(1, FRINGE))
+    )
+    if heads[0] > max(2 * heads[1], sizes[0] / 2) or 20 * sizes[0] < sizes[1]:
+        return {}
+    # A mere guess must neither show anybody nor shrink the cover.
+    return {piece.track: replace(united(piece, expected.as_fringe()), is_recognised=False), rest.track: rest}
 
 
 def _with_landmarks(person: Detection, host: Detection, mask: Mask) -> Detection:

@@ -39,7 +39,7 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
     margin: in cells. If it is above 0, heads get a margin in proportion to their size, where that is more.
     """
     covered, heads = np.zeros(grid, bool), np.zeros(grid, bool)
-    for view in views:
+    for view in map(Detection.without_guesses, views) if FRINGE in parts else views:
         if (box := grown(view.box, 0, grid)) is None:
             continue
         covered[slices(box)] |= has_values(view.within(box), parts)

@@ -348,8 +348,9 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     for side in pose.sides:
         radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
         strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))
-        strokes.append(stroke(side.arm[:2], (0.23, 0.19)) if side.opacity else stroke(side.arm, [0.33] * 4))
+        strokes.append(stroke(side.arm[:2], (0.23, 0.19)) if side.opacity else stroke(side.arm[:2], [0.33] * 2))
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
+    window.paint(kept, (stroke(each.arm, [0.33] * 4) for each in pose.sides if not each.opacity))
     envelope = window.paint(kept, [*(stroke(arm[1:], (0.3, 0.35, 0.45), 0) for arm in arms), *strokes])
     # Between keyframes, the two views of a fast leg do not overlap.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
