@@ -42,12 +42,13 @@ def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)
     radius = float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))
     down = unit(unit((mouth - eyes)[:2]) + unit((joints[FACE_JOINTS : FACE_JOINTS + 2].mean(0) - ears)[:2]))
-    sideways = ((joints[0] + eyes) / 2 - ears)[:2] / radius
-    sideways /= max(1.0, float(np.linalg.norm(sideways)))
-    # Whoever faces the camera has their left ear on the right.
-    right = (joints[7] - joints[8])[:2]
-    depth = -np.sign(right[0] * down[1] - right[1] * down[0]) * np.sqrt(max(0.0, 1 - sideways @ sideways))
-    return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, sideways, depth].tolist())
+    nose, right = ((joints[0] + eyes) / 2 - ears)[:2], np.array([down[1], -down[0]])
+    # Whoever faces the camera has their left ear on the right. In a profile, the ears coincide. So do all points of
+    # a face that the network cannot make out; then the shoulders decide.
+    width = (0.5 * (joints[7] - joints[8]) + 0.03 * (joints[FACE_JOINTS] - joints[FACE_JOINTS + 1]))[:2] @ right
+    turn = np.arctan2(nose @ right, width + 0.15 * abs(nose @ right))
+    ahead = unit(np.r_[np.sin(turn) * right + nose @ down / radius * down, -np.cos(turn)])
+    return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, ahead].tolist())
 
 
 def head_of_profile(points: Float32Array, radius: float) -> Head:
@@ -71,4 +72,5 @@ def head_of_face(face: Float32Array) -> Head:
     # The steps are coarse, so that the resting shape of eyes and lips is lost.
     eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
     centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
-    return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), ahead, eyes, mouth].tolist())
+    ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway
+    return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), unit(ahead), eyes, mouth].tolist())

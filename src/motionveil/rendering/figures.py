@@ -229,7 +229,7 @@ def _is_bare(person: Silhouette) -> bool:
 def _hand(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
     """The palm with its forearm, and each finger, from back to front."""
     at, size, depths = _points(hand), size_of_hand(hand), hand[:, 3].tolist()
-    width = min(0.134 * size, 0.09 * size + 1.8)  # small fingers are thicker than in life, to stay readable
+    width = min(0.134 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
     for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
         at[tip] += 0.17 * (at[tip] - at[tip - 1])
     palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
