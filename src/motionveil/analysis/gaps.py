@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from enum import IntEnum
 
 import numpy as np
 
@@ -37,6 +38,15 @@ class _Missing:
     time: float
     place: Detection
     unchanged: Mask
+
+
+class _Presence(IntEnum):
+    """How certain it is that somebody who is missing is still in their place."""
+
+    UNKNOWN = 0  # the place has changed
+    POSSIBLE = 1  # it is still in view
+    LIKELY = 2  # enough for a cover
+    EVIDENT = 3  # enough for a figure
 
 
 def carried(
@@ -88,30 +98,19 @@ def _followed(
     place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
     if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
         return None
-    cells = place.cells > 0
     is_single = len(later.times) == 1 and not later.is_fading
-    if is_single and changed_in(last.place, later)[cells].mean() > tuning.abrupt_share:
+    if is_single and changed_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
     now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later))
-    is_at_edge = last.seen.left == 0 or last.seen.top == 0 or np.equal(last.seen.box[2:], keyframe.grid[::-1]).any()
-    has_left = is_at_edge and area(last.seen.box) < tuning.sliver * area(summary.best.box)
-    # The fringe is mostly background, which stays when they go. It changes when something passes in front of them.
-    masks = cells, place.silhouette, has_values(place.cells, HEAD)
-    around, *own = (now.unchanged[each].mean() for each in masks if each is cells or each.any())
-    is_in_view, returns = not has_left and around >= tuning.unchanged_share, summary.start < keyframe.time < summary.end
-    is_there = (
-        summary.is_convincing(tuning) and is_in_view and (returns or max(own, default=1) >= tuning.unchanged_share)
-    )
-    is_brief = gap is not None and gap[1].time - gap[0].time <= tuning.gap_seconds
-    is_behind = _is_behind(place, keyframe, tuning)
-    if not (is_there or is_brief or (gap and is_behind) or abs(keyframe.time - now.time) <= tuning.hold):
+    presence, is_behind = _presence(now, keyframe, summary, tuning), _is_behind(place, keyframe, tuning)
+    pause = np.inf if gap is None else gap[1].time - gap[0].time
+    is_brief, is_held = pause <= tuning.gap_seconds, abs(keyframe.time - time) <= tuning.hold
+    if not (presence >= _Presence.LIKELY or is_brief or is_held or (gap and is_behind)):
         return None
     # What is uncertain is covered, but no figure is made up for it.
-    is_still = is_there and (around >= 1 - tuning.sliver / 2 or (returns and min(own, default=0) >= 1 - tuning.sliver))
-    is_still = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(last.seen, keyframe.grid[1])
-    is_evident = is_in_view and not is_behind and (is_brief or is_still)
-    is_evident |= gap is not None and gap[1].time - gap[0].time <= tuning.hold  # nobody vanishes for an instant
+    is_evident = not is_behind and presence >= (_Presence.POSSIBLE if is_brief else _Presence.EVIDENT)
+    is_evident |= gap is not None and pause <= tuning.hold  # nobody vanishes for an instant
     assumed = place = place if is_evident else _as_guess(place, last.seen)
     if gap is not None:  # flow lags behind those who are small and fast
         way = [
@@ -120,6 +119,23 @@ def _followed(
         ]
         assumed = united(assumed, (place.as_fringe() if is_evident else place).shifted(*(way - centre_of(place.box))))
     return now, assumed
+
+
+def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tuning) -> _Presence:
+    """What the unchanged cells of somebody who is missing say."""
+    seen, place = person.seen, person.place
+    is_at_edge = seen.left == 0 or seen.top == 0 or np.equal(seen.box[2:], keyframe.grid[::-1]).any()
+    has_left = is_at_edge and area(seen.box) < tuning.sliver * area(summary.best.box)
+    # The fringe is mostly background, which stays when they go. It changes when something passes in front of them.
+    around, returns = person.unchanged[place.cells > 0].mean(), summary.start < keyframe.time < summary.end
+    own = [person.unchanged[each].mean() for each in (place.silhouette, has_values(place.cells, HEAD)) if each.any()]
+    if has_left or not around >= tuning.unchanged_share:
+        return _Presence.UNKNOWN
+    if not (summary.is_convincing(tuning) and (returns or max(own, default=1) >= tuning.unchanged_share)):
+        return _Presence.POSSIBLE
+    is_still = around >= 1 - tuning.sliver / 2 or (returns and min(own, default=0) >= 1 - tuning.sliver)
+    is_evident = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(seen, keyframe.grid[1])
+    return _Presence.EVIDENT if is_evident else _Presence.LIKELY
 
 
 def _as_guess(place: Detection, seen: Detection) -> Detection:
