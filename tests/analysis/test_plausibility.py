@@ -9,6 +9,7 @@ import pytest
 
 from motionveil.analysis.merging import separated
 from motionveil.analysis.plausibility import plausible, with_heads_apart
+from motionveil.analysis.refinement import Summary, summarise
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
 from motionveil.scene.scene import HEAD, Detection
@@ -83,3 +84,21 @@ def test_a_hand_in_front_of_a_neighbour_goes_to_its_wrist(x: int, counts: list[i
     (keyframe,) = plausible([replace(keyframes_of([owner])[0], detections=(owner, neighbour))])
     assert [len(each.hands) for each in keyframe.detections] == counts
     assert counts[1] or keyframe.detections[1].within((x, 90, x + 1, 91)).item() == HAND
+
+
+@pytest.mark.parametrize(("width", "is_drawn"), [(5, False), (25, True)])
+def test_a_sliver_of_somebody_who_is_lost_is_covered_but_left_to_its_host(width: int, is_drawn: bool) -> None:
+    body = replace(standing(), keypoints=None, head=None)
+    lost = replace(body, cells=body.cells[:, :width], track=2)
+    first, second = keyframes_of([replace(body, left=body.left + width, cells=body.cells[:, width:]), body])
+    *_, last = separated([replace(first, detections=(*first.detections, lost)), second], Tuning())
+    host, piece = last.detections
+    assert piece.box == lost.box
+    assert piece.without_guesses().silhouette.any() == is_drawn != host.silhouette.all()
+
+
+def test_legs_that_are_taken_for_a_hand_once_do_not_become_one() -> None:
+    legs, hand = (Detection(0, 0, np.full((60, 20), part, np.uint8), 0.9, track=1) for part in (TORSO + 1, HAND))
+    summaries = dict[int, Summary]()
+    list(summarise(keyframes_of([*[legs] * 5, hand]), summaries, Tuning()))
+    assert summaries[1].handedness < 0

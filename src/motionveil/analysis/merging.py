@@ -35,10 +35,15 @@ def separated(
             lost = [key for key in lost if key not in fragments and times[key] - keyframe.time <= INSTANT]
         if lost and found and (flow := flow_across(later, backwards=backwards)) is not None:
             expected = {key: each.shifted(*shift_of(each, flow, keyframe.grid)) for key, each in before.items()}
-            for key in sorted(lost, key=lambda key: key in fragments):
+            for key in sorted(lost, key=lambda key: (key in fragments, -before[key].silhouette.sum())):
                 whole = found | whole if key in fragments else whole
                 pair = _divided(expected[key], found, expected, tuning)
-                found |= _parted(expected[key], *pair.values()) if backwards and pair else pair
+                if pair and backwards:
+                    pair = _parted(expected[key], *pair.values())
+                elif pair and key not in fragments and _is_sliver(*pair.values()):
+                    whole = {host: found[host] for host in pair if host != key} | whole
+                    whole[key] = replace(pair[key].shifted(0, 0), is_assumed=True, is_glimpse=True)
+                found |= pair
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))
 
@@ -65,12 +70,15 @@ def _divided(
     return {each.track: each for each in people}
 
 
+def _is_sliver(piece: Detection, rest: Detection) -> bool:
+    """Whether a piece is so small that its owner is probably behind the host. It is covered, but not drawn."""
+    return bool(8 * piece.silhouette.sum() < rest.silhouette.sum())
+
+
 def _parted(expected: Detection, piece: Detection, rest: Detection) -> dict[int, Detection]:
-    """The result of `_divided` before people part; empty if the piece is a speck on its host, or their only head."""
-    heads, sizes = (
-        [has_values(each.cells, parts).sum() for each in (piece, rest)] for parts in (HEAD, range(1, FRINGE))
-    )
-    if heads[0] > max(2 * heads[1], sizes[0] / 2) or 20 * sizes[0] < sizes[1]:
+    """The result of `_divided` before people part; empty if the piece is a sliver of its host, or their only head."""
+    theirs, own = (has_values(each.cells, HEAD).sum() for each in (piece, rest))
+    if theirs > max(2 * own, piece.silhouette.sum() / 2) or _is_sliver(piece, rest):
         return {}
     # A mere guess must neither show anybody nor shrink the cover.
     return {piece.track: replace(united(piece, expected.as_fringe()), is_recognised=False), rest.track: rest}

@@ -118,7 +118,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
 
 
 def _handedness(person: Detection) -> float:
-    """1 if a hand or an arm is seen, and little else; -1 if joints or a face are; else minus the share of the head."""
+    """1 if a hand or an arm is seen, and little else; -1 if joints or a face are; else less for head and legs."""
     if person.head is not None or person.has_joints:
         return -1.0
     size = max(1, int(person.silhouette.sum()))
@@ -127,7 +127,7 @@ def _handedness(person: Detection) -> float:
     # Legs, arms, trunks and heads near the camera have a hand beside them, but a small one.
     has_fingers = palm**2 > (0.2 * shares[_LEG] + 0.3 * shares[[*HEAD, _ARM]].sum()) * size and shares[_TORSO] < 0.25
     is_hand = has_fingers or palm**2 > 0.3 * size or shares[_HAND] + shares[_ARM] > 0.8
-    return 1.0 if is_hand else -float(shares[[*HEAD]].sum() + (palm > 0))
+    return 1.0 if is_hand else -float(shares[[*HEAD]].sum() + shares[_LEG] / 3 + (palm > 0))
 
 
 def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summary]:
