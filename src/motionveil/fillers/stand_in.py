@@ -15,6 +15,7 @@ from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, continued_behind, layers_of
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
+from ..rendering.letterbox import restore_bars
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import BODY, Head
 from ..scene.scene import grid_of
@@ -55,11 +56,13 @@ class StandIn:
                 front = opacity if clip.kept is None else np.maximum(opacity, clip.kept[index])
                 hidden = _on_grid(front, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
-                picture = plate(canvas_of(frame), hidden, flow, clip.plates[index] if clip.plates else None, labels)
+                canvas = canvas_of(frame)
+                picture = plate(canvas, hidden, flow, clip.plates[index] if clip.plates else None, labels)
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
                 dressed = [(each, outfits[(each.number - 1) % len(outfits)]) for each in people]
                 draw(picture, dressed, hidden, flow, float(clip.pts[index]))
+                restore_bars(picture, canvas, hidden)
                 pictures.append(imaging.resize_image(picture, frame.shape))
             yield imaging.stack(pictures)
 
