@@ -4,16 +4,23 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.rendering.figures import continued_behind
+from motionveil.rendering.cloth import Cloth, draw_texture
+from motionveil.rendering.figures import Outfit, continued_behind, layers_of
+from motionveil.rendering.heads import Heads
+from motionveil.rendering.layers import lay
 from motionveil.rendering.selection import Selection, Where, _Choice
 from motionveil.scene.frames import SceneFrame, Subject
 from motionveil.scene.keypoints import BODY, HIP, KEYPOINTS, WRIST, Head
 from motionveil.scene.scene import FRINGE, HEAD, Detection
 
+from ..analysis.test_plausibility import standing
+
 GRID, TORSO = (200, 200), 1 + BODY_PARTS.index("torso")
 
 
-@pytest.mark.parametrize(("labels", "row"), [(["hand"], 150), ([BODY_PARTS[each - 1] for each in HEAD], 40)])
+@pytest.mark.parametrize(
+    ("labels", "row"), [(["hand"], 150), (["leg"], 100), ([BODY_PARTS[each - 1] for each in HEAD], 40)]
+)
 def test_a_part_is_covered_and_drawn_where_only_landmarks_show_it(labels: list[str], row: int) -> None:
     points, head = np.zeros((len(KEYPOINTS), 4), np.float32), np.array(Head(100, 40, 12, 0, 1, 0, 0, -1), np.float32)
     points[BODY], points[WRIST:HIP, 1] = (100, 100, 1, 0), 150
@@ -32,3 +39,15 @@ def test_a_trunk_goes_on_behind_somebody_else_but_not_behind_a_thing() -> None:
     assert behind is not None
     assert nearer is not None
     assert continued_behind(behind, [nearer]).shares[[30, 70], 20].tolist() == [1, 0]
+
+
+@pytest.mark.parametrize(("depth", "is_drawn"), [(-60, True), (60, False)])
+def test_a_body_hides_the_forearms_behind_it(depth: float, is_drawn: bool) -> None:
+    person, picture = Subject([standing()], [1.0]).silhouette(GRID, range(1, FRINGE)), np.zeros((*GRID, 3), np.uint8)
+    assert person is not None
+    assert person.keypoints is not None
+    person.keypoints[BODY.stop :], person.keypoints[WRIST:HIP, 3] = 0, depth
+    (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0)
+    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1):
+        lay(picture, 1, layer)
+    assert (picture[90, 70, 0] > 100) == is_drawn

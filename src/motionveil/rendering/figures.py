@@ -37,7 +37,7 @@ from ..scene.keypoints import (
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
 from .cloth import Cloth, Waist
 from .heads import HAIR, SKIN, Heads
-from .layers import Colour, Layer, Stroke, Window, blurred, direction, inflated, limbs, lit, slopes
+from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
@@ -49,6 +49,7 @@ _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
+_BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 
 
@@ -69,6 +70,7 @@ class _Side(NamedTuple):
         hand: Its keypoints (21, 4); None if it was not seen.
         leg: Hip, knee, ankle, heel and toe.
         seen: How many of them were seen, from the hip.
+        hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
     """
 
     arm: list[complex]
@@ -77,6 +79,7 @@ class _Side(NamedTuple):
     hand: Float32Array | None
     leg: list[complex]
     seen: int
+    hidden: float
 
 
 class _Pose(NamedTuple):
@@ -111,7 +114,7 @@ def layers_of(
     # Vague shapes often change their owner. Muted colours keep that calm.
     muted = _MUTED * person.vagueness * min(1.0, max(person.shares.shape) / min(person.grid) * 2) ** 2
     outfit = outfit._replace(top=[each + muted * (120 - each) for each in outfit.top])
-    yield _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale)
+    yield (body := _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale))
     if head is not None:
         yield heads.layer(head, scale)
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
@@ -125,7 +128,7 @@ def layers_of(
             yield _under_sleeve(layer, side, reach) if side.opacity else layer
         elif side.opacity:
             layer = limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))
-            yield _under_sleeve(layer, side, reach)._replace(opacity=side.opacity)
+            yield behind(_under_sleeve(layer, side, reach), body, side.hidden)._replace(opacity=side.opacity)
 
 
 def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:
@@ -162,7 +165,9 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     # Hands are found more reliably than elbows. If a forearm is too long, the elbow gives way.
     arm[1] += ((arm[0] + wrist) / 2 - arm[1]) * min(max(abs(wrist - arm[1]) / reach - _FOREARM, 0.0), 1.0)
     count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
-    return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, [at[each // 2] for each in joints], count)
+    depth = 0 if has_hand else (keypoints[WRIST + side, 3] - keypoints[SHOULDER:ELBOW, 3].mean()) / reach
+    leg, hidden = [at[each // 2] for each in joints], float(np.interp(depth, _BEHIND, (0, 1)))
+    return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, leg, count, hidden)
 
 
 def _mitten(side: _Side, pose: _Pose) -> list[Stroke]:
@@ -385,7 +390,9 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
             add(foot * (side.seen > 2), (0.2, 0.2), _SHOES)
     for side in (each for each in pose.sides if each.opacity):
         shoulder, elbow = side.arm[:2]
-        add([0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.opacity)
+        add(
+            [0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.opacity * (1 - side.hidden)
+        )
         add([shoulder, elbow], (0.2, 0.17), outfit.top)
     window.paint(colours, strokes)
 
@@ -422,7 +429,11 @@ def _light(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     mask = cv2.resize(shape, (columns, rows), interpolation=cv2.INTER_AREA) * np.float32(2 / 255) - 0.5
     dx, dy = slopes(inflated(mask.clip(0, 1)))
     strokes = [
-        pose.stroke([each + 0.2 * pose.reach * fall for each in side.arm[1:3]], (0.15, 0.15), 200 - 70 * side.opacity)
+        pose.stroke(
+            [each + 0.2 * pose.reach * fall for each in side.arm[1:3]],
+            (0.15, 0.15),
+            200 - 70 * side.opacity * (1 - side.hidden),
+        )
         for side in pose.sides
     ]
     if (head := pose.head) is not None:

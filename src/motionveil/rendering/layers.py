@@ -117,6 +117,20 @@ def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
     cv2.blendLinear(colours, inside, alpha, 1 - alpha, inside)
 
 
+def behind(layer: Layer, front: Layer, share: float) -> Layer:
+    """A layer that another one hides, by a share from 0 to 1, although it is drawn later."""
+    if not share:
+        return layer
+    zoom, shift = (
+        layer.window.scale / front.window.scale,
+        (front.window.origin - layer.window.origin) * layer.window.scale,
+    )
+    matrix = np.array([[zoom, 0, shift.real], [0, zoom, shift.imag]])
+    shape = cv2.warpAffine(front.pixels[..., 3], matrix, layer.window.shape[::-1])
+    fading = np.interp(shape, (128, 200), (1, 1 - share)).astype(np.float32)
+    return layer._replace(fading=fading if layer.fading is None else fading * layer.fading)
+
+
 def limbs(groups: Sequence[Sequence[Stroke]], colour: Colour, scale: float, sides: tuple[int, int]) -> Layer:
     """Lit tubes, in groups from back to front. Those of a group merge. For `scale` and `sides`, see `Window.around`."""
     widest, strokes = [max(max(each.radii) for each in group) for group in groups], [*chain(*groups)]

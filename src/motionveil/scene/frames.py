@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -19,6 +20,7 @@ from .keypoints import (
     INDEX,
     KNEE,
     PINKY,
+    VISIBLE,
     WRIST,
     Head,
     reach_of,
@@ -79,7 +81,7 @@ class Subject:
         return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness)
 
     def _marked(self, box: Box, parts: Collection[int]) -> UInt8Array:
-        """The cells in a box at which landmarks show the head or a hand. Masks often lack their names."""
+        """The cells in a box at which landmarks show the head, a hand or a leg. Masks often lack their names."""
         cells = np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
 
         def mark(start: Float32Array, end: Float32Array, width: float, value: int) -> None:
@@ -95,6 +97,10 @@ class Subject:
                     mark(hand[0], hand[9], size_of_hand(hand) / 2, _HAND)
                 elif wrist[2] >= COVERED:
                     mark(wrist, wrist + 1.8 * (knuckles - wrist), 0.28 * reach_of(points), _HAND)
+        if _LEG in parts and (points := self.keypoints()) is not None:
+            for hip, knee, ankle, _, toe in (points[HIP + side : BODY.stop : 2] for side in (0, 1)):
+                for bone in pairwise([(hip + knee) / 2, knee, ankle, toe] if min(knee[2], ankle[2]) >= VISIBLE else []):
+                    mark(*bone, 0.3 * reach_of(points), _LEG)
         return cells
 
     def head(self) -> Float32Array | None:
