@@ -11,6 +11,7 @@ import argparse
 import hashlib
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -34,6 +35,8 @@ def measured(command: str, clip: Path, folder: Path) -> tuple[float, float, floa
     """Processor seconds, wall seconds, and peak megabytes."""
     names = {"python": sys.executable, "clip": clip.resolve(), "scene": folder / "a.scene", "output": folder / "a.mp4"}
     arguments, start = [word.format(**names) for word in shlex.split(command)], time.perf_counter()
+    if shutil.which(arguments[0]) is None:
+        raise SystemExit(f"{arguments[0]} was not found; install it, or add its folder to PATH")
     process = subprocess.Popen(
         arguments, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
     )
