@@ -17,6 +17,7 @@ from ..scene.keypoints import (
     ELBOW,
     FINGERS,
     HANDS,
+    HIP,
     INDEX,
     KNEE,
     SHOULDER,
@@ -68,7 +69,7 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
         arm, hand = person.keypoints[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)], person.keypoints[HANDS[side]]
         if arm[2, 2] >= COVERED:
             stroke(arm, 0.18 * reach_of(person.keypoints))
-        if (leg := person.keypoints[np.add([KNEE, ANKLE, TOE], side)])[:2, 2].min() >= VISIBLE:
+        if (leg := person.keypoints[np.add([HIP, KNEE, ANKLE, TOE], side)])[1:3, 2].min() >= VISIBLE:
             stroke(leg, 0.18 * reach_of(person.keypoints))
         for finger in FINGERS if hand[0, 2] >= COVERED else ():
             stroke(hand[[*finger]], 0.22 * size_of_hand(hand))

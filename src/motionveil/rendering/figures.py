@@ -253,7 +253,7 @@ def _body(
 ) -> Layer:
     """The silhouette without what is drawn over it."""
     corner = complex(*person.box[:2])
-    window = Window.around([corner, complex(*person.box[2:]) - 1 - 1j], 0.5, scale, _DETAIL)
+    window = Window.around([corner, complex(*person.box[2:]) - 1 - 1j, *_around_legs(pose, person.grid)], 0.5, scale, _DETAIL)
     shift, size = (corner - window.origin) * window.scale, float(np.sqrt(person.shares.sum())) * window.scale
     matrix = np.array([[window.scale, 0, shift.real], [0, window.scale, shift.imag]])
 
@@ -306,6 +306,13 @@ def _body(
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
 
 
+def _around_legs(pose: _Pose, grid: tuple[int, int]) -> Iterator[complex]:
+    """Points within a grid whose box contains the legs that were seen."""
+    for joint in (each for side in pose.sides if side.seen > 2 for each in side.leg[1:]):
+        for point in (joint + way * (0.2 + 0.2j) * pose.reach for way in (-1, 1)):
+            yield complex(min(max(point.real, 0), grid[1] - 1), min(max(point.imag, 0), grid[0] - 1))
+
+
 def _around_fingers(hands: Sequence[Float32Array], shape: UInt8Array, window: Window) -> UInt8Array:
     """The mask of what drawn fingers replace in a silhouette. An arm that leads away from them stays."""
     mask = np.zeros_like(shape)
@@ -341,7 +348,7 @@ def _add_trousers(colours: UInt8Array, waist: Waist, outfit: Outfit, window: Win
 
 
 def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
-    """A silhouette without bags and forearms, and with whole upper arms and legs where it has any trace of them.
+    """A silhouette without bags and forearms, and with whole upper arms and legs.
 
     kept: what stays in any case. It is painted over.
     """
@@ -357,9 +364,9 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
     window.paint(kept, (stroke(each.arm, [0.33] * 4) for each in pose.sides if not each.opacity))
     envelope = window.paint(kept, [*(stroke(arm[1:], (0.3, 0.35, 0.45), 0) for arm in arms), *strokes])
-    # Between keyframes, the two views of a fast leg do not overlap.
+    # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
-    shape = cv2.max(shape, legs * (cv2.blur(shape, (int(0.5 * pose.reach * window.scale) + 1,) * 2) > 20))
+    shape = cv2.max(shape, legs) if cv2.mean(shape, legs)[0] > 255 / 3 else shape
     # The less the joints explain, the less is removed. A threshold would make wide clothes come and go.
     explained = cv2.min(shape, window.paint(envelope.copy(), (stroke(arm[1:], [0.33] * 3) for arm in arms)))
     share = cv2.sumElems(explained)[0] / (cv2.sumElems(shape)[0] + 1)
