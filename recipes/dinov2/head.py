@@ -75,7 +75,7 @@ def model_of(writer: GraphWriter, title: str, names: Sequence[str], results: Map
 
 
 def loss_of(cells: Tensor, up: Tensor, labels: Tensor, angles: Tensor) -> Tensor:
-    """The loss for labels (N, 4h, 4w), which may name several parts at once, and angles (N,) in radians."""
+    """The loss for labels (N, 4h, 4w), which may name several parts at once, and angles (N,) in radians or NaN."""
     is_person = (labels > 0) & (labels <= PERSON)
     weights = torch.where(labels == DOUBTFUL, _DOUBTFUL_WEIGHT, (labels != IGNORE).float())
     person = functional.binary_cross_entropy_with_logits(cells[:, 0], is_person.float(), weights)
@@ -83,6 +83,6 @@ def loss_of(cells: Tensor, up: Tensor, labels: Tensor, angles: Tensor) -> Tensor
     allowed = torch.tensor([[part in MEMBERS[label] for part in classes] for label in range(PERSON + 1)])
     likelihood = cells[:, 1:].permute(0, 2, 3, 1)[is_person].softmax(1) * allowed[labels[is_person].long()]
     parts = -(likelihood.sum(1) + 1e-6).log().sum() / labels.numel()
-    share = functional.avg_pool2d(is_person.float()[:, None], CELLS)
-    direction = (share * (up - torch.stack([angles.sin(), angles.cos()], 1)[..., None, None]) ** 2).mean()
+    share = functional.avg_pool2d(is_person.float()[:, None], CELLS) * angles.isfinite()[:, None, None, None]
+    direction = (share * (up - torch.stack([angles.sin(), angles.cos()], 1).nan_to_num()[..., None, None]) ** 2).mean()
     return person + 0.5 * parts + 0.5 * direction

@@ -17,7 +17,7 @@ from torch.nn import functional
 
 from motionveil.networks.dinov2 import PATCH
 
-from ..encoder.data import IGNORE, Photo, UInt8Array, is_person, read_labels
+from ..encoder.data import HEAD, IGNORE, PERSON, Photo, UInt8Array, is_person, read_labels
 from ..encoder.silhouettes import load_segmenter
 from .views import View, degraded, on_cells
 
@@ -59,15 +59,21 @@ def with_owners(photos: Iterable[Photo], folder: Path) -> Iterator[Photo]:
 
 
 @torch.inference_mode()
-def _segmented(segmenter: Any, photo: Photo) -> UInt8Array:
-    size, chosen = photo.labels.shape, np.argsort(-_sizes(photo))[: min(_MOST, np.count_nonzero(_sizes(photo)))]
-    pixels = (cv2.resize(photo.images[0], (_SIDE, _SIDE)) / 255 - (0.485, 0.456, 0.406)) / (0.229, 0.224, 0.225)
+def logits_in(segmenter: Any, image: UInt8Array, boxes: np.ndarray) -> torch.Tensor:
+    """The logits (n, H, W) of what SAM sees in each of the boxes (n, 4) of an image."""
+    size = image.shape[:2]
+    pixels = (cv2.resize(image, (_SIDE, _SIDE)) / 255 - (0.485, 0.456, 0.406)) / (0.229, 0.224, 0.225)
     logits = segmenter(
         pixel_values=torch.from_numpy(pixels).permute(2, 0, 1)[None].float(),
-        input_boxes=torch.from_numpy(photo.persons[chosen, 1:] * _SIDE / np.tile(size[::-1], 2))[None].float(),
+        input_boxes=torch.from_numpy(boxes * _SIDE / np.tile(size[::-1], 2))[None].float(),
         multimask_output=False,
     ).pred_masks[0]
-    best, index = functional.interpolate(logits, size, mode="bilinear")[:, 0].max(0)
+    return functional.interpolate(logits, size, mode="bilinear")[:, 0]
+
+
+def _segmented(segmenter: Any, photo: Photo) -> UInt8Array:
+    chosen = np.argsort(-_sizes(photo))[: min(_MOST, np.count_nonzero(_sizes(photo)))]
+    best, index = logits_in(segmenter, photo.images[0], photo.persons[chosen, 1:]).max(0)
     return np.asarray((1 + chosen[index.numpy()]) * (best.numpy() > 0), np.uint8)
 
 
@@ -83,6 +89,18 @@ def _checked(who: UInt8Array, photo: Photo) -> UInt8Array:
     rest = is_person(photo.labels) & (who == 0)
     thick = cv2.morphologyEx(rest.view(np.uint8), cv2.MORPH_OPEN, np.ones((7, 7), np.uint8)) > 0
     return np.select([who > 0, rest & in_doubt, thick | in_doubt], [who.astype(int), ANYBODY, IGNORE]).astype(np.uint8)
+
+
+def with_outlines(photo: Photo) -> Photo:
+    """A result of `with_owners` whose labels end at the outlines of SAM. The others take in what people hold."""
+    if photo.who is None or photo.domain != "wild":
+        return photo
+    labels, outlined = photo.labels, (photo.who > 0) & (photo.who < ANYBODY)
+    # SAM may leave out helmets and masks, and those who are too small for a box.
+    is_rim = cv2.dilate(outlined.view(np.uint8), np.ones((13, 13), np.uint8)) > 0
+    is_left_out = ~outlined & (labels != HEAD) & (photo.who != ANYBODY)
+    cases = outlined & ~is_person(labels), is_left_out & is_rim & (photo.who == 0), is_left_out & (photo.who == IGNORE)
+    return replace(photo, labels=np.select(cases, np.array([PERSON, 0, IGNORE], np.uint8), labels))
 
 
 def owners_views(photos: Iterable[Photo], empty: Sequence[Photo]) -> Iterator[View]:

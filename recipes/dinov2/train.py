@@ -13,15 +13,18 @@ from pathlib import Path
 import numpy as np
 import onnx
 import torch
+from torch import Tensor
 from torch.nn import functional
 from tqdm import tqdm
 
-from motionveil.networks.dinov2 import HEAD_PATH, OWNERS_PATH, OWNERS_TOKENS, PEOPLE_TOKENS, TRUNK_PATH
+from motionveil.networks.dinov2 import CLUTTER_PATH, HEAD_PATH, OWNERS_PATH, OWNERS_TOKENS, PEOPLE_TOKENS, TRUNK_PATH
 from motionveil.networks.engine import FileSource, load_network
 
-from ..encoder.data import Photo, load_photos
+from ..encoder.data import IGNORE, PERSON, Photo, load_photos
+from .clutter import cluttered_views, cut_outs, room_view
+from .clutter_head import ClutterHead
 from .head import Head
-from .owners import chosen_photos, owners_views, things_views, with_owners
+from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
 from .owners_head import OwnersHead
 from .trunk import CHANNELS, published_weights, trunk_graph
 from .views import View, blurred_view, close_view, random_view
@@ -32,14 +35,17 @@ _VIEWS = {
     blurred_view: {"wild": 0, "street": 2, "indoor": 0, "empty": 0},
 }
 """The number of views of each kind per photograph, by its domain."""
-_BATCH = 16
+_FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
+_BATCH, _ROOMS = 16, 2000
+_CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
+Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
 
-def people_views(photos: Sequence[Photo], empty: Sequence[Photo]) -> Iterator[View]:
+def people_views(photos: Sequence[Photo], empty: Sequence[Photo], *, fewer: bool = False) -> Iterator[View]:
     """The views for `Head`."""
     sources = (
         (kind, photo)
-        for kind, counts in _VIEWS.items()
+        for kind, counts in (_FEWER_VIEWS if fewer else _VIEWS).items()
         for round_ in range(max(counts.values()))
         for photo in photos
         if round_ < counts[photo.domain]
@@ -47,8 +53,8 @@ def people_views(photos: Sequence[Photo], empty: Sequence[Photo]) -> Iterator[Vi
     return (kind(photo, empty, np.random.default_rng(index)) for index, (kind, photo) in enumerate(sources))
 
 
-def cache_views(views: Iterable[View], names: tuple[str, ...], folder: Path) -> Iterator[Path]:
-    """Write the tokens of these names, the labels and the angle of each view, unless they are there. Yields files."""
+def cache_views(views: Iterable[View], names: tuple[str, ...], folder: Path) -> Iterator[Sample]:
+    """Yield each view with the tokens of these names, mapped from a file that is written unless it is there."""
     trunk = load_network(FileSource(TRUNK_PATH, names, dynamic=True))
     folder.mkdir(parents=True, exist_ok=True)
     for index, view in enumerate(tqdm(views, "tokens")):
@@ -57,13 +63,18 @@ def cache_views(views: Iterable[View], names: tuple[str, ...], folder: Path) -> 
             item = torch.cat(blocks, 2).half(), torch.tensor(view.labels), torch.tensor(view.angle)
             torch.save(item, path.with_suffix(".part"))
             path.with_suffix(".part").rename(path)
-        yield path
+        yield torch.load(path, mmap=True)
 
 
-def train(head: Head | OwnersHead, paths: Iterable[Path], epochs: int, *, clipping: float = np.inf) -> None:
-    """Train a head on cached views, in batches of one shape. clipping: the largest norm of a gradient."""
-    random, items = np.random.default_rng(0), [torch.load(path, mmap=True) for path in paths]
-    batches = []
+def without_owners(sample: Sample) -> Sample:
+    """A sample of `OwnersHead` as one of `Head`, whose parts and angle are unknown."""
+    tokens, who, _ = sample
+    return tokens, who.masked_fill((who > 0) & (who != IGNORE), PERSON), torch.tensor(np.nan)
+
+
+def train(head: Head | OwnersHead | ClutterHead, items: Sequence[Sample], epochs: int, rate: float = 2e-3) -> None:
+    """Train a head on cached views, in batches of one shape. rate: the highest learning rate."""
+    random, batches = np.random.default_rng(0), []
     for _ in range(epochs):
         order = sorted(random.permutation(len(items)), key=lambda index: items[index][1].shape)
         groups = [order[start : start + _BATCH] for start in range(0, len(order), _BATCH)]
@@ -71,37 +82,59 @@ def train(head: Head | OwnersHead, paths: Iterable[Path], epochs: int, *, clippi
         batches += [uniform[index] for index in random.permutation(len(uniform))]
     head.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
     optimiser = torch.optim.AdamW(head.parameters(), weight_decay=0.1)
-    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, 2e-3, total_steps=len(batches), pct_start=0.1)
+    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, rate, total_steps=len(batches), pct_start=0.1)
     for batch in tqdm(batches, "training"):
         tokens, labels, angles = map(torch.stack, zip(*(items[index] for index in batch), strict=True))
         head.loss(tokens.float().permute(0, 3, 1, 2), labels, angles).backward()
-        torch.nn.utils.clip_grad_norm_(head.parameters(), clipping)
+        torch.nn.utils.clip_grad_norm_(head.parameters(), np.inf if isinstance(head, Head) else 1.0)
         optimiser.step()
         schedule.step()
         optimiser.zero_grad()
 
 
+def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Sequence[Sample], cache: Path) -> None:
+    """Write `ClutterHead`, starting from `OwnersHead`. photos: see `with_outlines`. close_ups: those of that head."""
+    things = [*cut_outs(empty, cache / "things")]
+    views = chain(people_views(photos, empty, fewer=True), cluttered_views(photos, empty, things))
+    samples = [*cache_views(views, OWNERS_TOKENS, cache / "clutter"), *map(without_owners, close_ups[::3])]
+    torch.manual_seed(0)
+    (head := ClutterHead(len(OWNERS_TOKENS))).start_from(OWNERS_PATH)
+    train(head, samples, 4)
+    # By now it takes whoever blends into a room for furniture.
+    rooms = [each for each in empty if each.name.startswith("nyu")]
+    outlined = [each for each in photos if each.who is not None]
+    hidden = (room_view(outlined, rooms, np.random.default_rng([2, index])) for index in range(_ROOMS))
+    train(head, [*samples[::3], *cache_views(hidden, OWNERS_TOKENS, cache / "rooms")], 2, 7e-4)
+    head.person.state_dict()["bias"] += _CAUTION
+    onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 14 GB")
-    parser.add_argument("--only", choices=("people", "owners"), help="train only this head")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 26 GB")
+    parser.add_argument("--only", choices=("people", "owners", "clutter"), help="train only this head")
     arguments = parser.parse_args()
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
     photos = load_photos(arguments.data, "train")
     empty = [photo for photo in photos if photo.domain == "empty"]
-    if arguments.only != "owners":
+    if arguments.only in (None, "people"):
         torch.manual_seed(0)
-        paths = cache_views(people_views(photos, empty), PEOPLE_TOKENS, arguments.out / "people")
-        train(people := Head(len(PEOPLE_TOKENS)), paths, 3)
+        samples = [*cache_views(people_views(photos, empty), PEOPLE_TOKENS, arguments.out / "people")]
+        train(people := Head(len(PEOPLE_TOKENS)), samples, 3)
         onnx.save(people.graph(PEOPLE_TOKENS), HEAD_PATH)
-    if arguments.only != "people":
-        photos = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
+    if arguments.only == "people":
+        return
+    outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
+    views = chain(owners_views(outlined, empty), things_views(outlined, empty))
+    close_ups = [*cache_views(views, OWNERS_TOKENS, arguments.out / "owners")]
+    if arguments.only != "clutter":
         torch.manual_seed(0)
-        views = chain(owners_views(photos, empty), things_views(photos, empty))
-        paths = cache_views(views, OWNERS_TOKENS, arguments.out / "owners")
-        train(owners := OwnersHead(len(OWNERS_TOKENS)), paths, 5, clipping=1.0)
+        train(owners := OwnersHead(len(OWNERS_TOKENS)), close_ups, 5)
         onnx.save(owners.graph(OWNERS_TOKENS), OWNERS_PATH)
+    if arguments.only != "owners":
+        corrected = {each.name: with_outlines(each) for each in outlined}
+        train_clutter([corrected.get(each.name, each) for each in photos], empty, close_ups, arguments.out)
 
 
 if __name__ == "__main__":

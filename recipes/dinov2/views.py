@@ -28,9 +28,15 @@ class View(NamedTuple):
 
 def random_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
     """A view of a photograph, with one label per cell. empty: photographs without people, as backgrounds."""
+    image, labels, angle = sharp_view(photo, empty, random, 0.3)
+    return View(degraded(image, random), on_cells(labels), angle)
+
+
+def sharp_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator, turned: float) -> View:
+    """The same in full quality, with a label per pixel. turned: the probability of a right angle, and of any angle."""
     rows, columns = _GRIDS[random.integers(len(_GRIDS))]
-    size = (columns * PATCH, rows * PATCH)
-    angle = random.choice([0, random.integers(1, 4) * np.pi / 2, random.uniform(0, 2 * np.pi)], p=[0.4, 0.3, 0.3])
+    size, angles = (columns * PATCH, rows * PATCH), [0, random.integers(1, 4) * np.pi / 2, random.uniform(0, 2 * np.pi)]
+    angle = random.choice(angles, p=[1 - 2 * turned, turned, turned])
     # Only these photographs have exact outlines. In an upright room, the angle must be read from the person.
     is_pasted = photo.domain in ("street", "indoor") and random.random() < 0.4
     if is_pasted:
@@ -41,7 +47,7 @@ def random_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generato
         alpha = cv2.blur(is_person(labels).astype(np.float32), (2, 2))[..., None]
         image = (room + alpha * (image.astype(np.float32) - room)).astype(np.uint8)
         labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
-    return View(degraded(image, random), on_cells(labels), float(angle))
+    return View(image, labels, float(angle))
 
 
 def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
@@ -61,9 +67,7 @@ def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generat
     streak, step = np.zeros((15, 15), np.float32), random.integers(-6, 7, 2) * (random.random() < 0.7)
     cv2.line(streak, (7 - step).tolist(), (7 + step).tolist(), 1)
     layer = cv2.filter2D(np.dstack([figure * alpha, alpha]).astype(np.float32), -1, streak / streak.sum())
-    image = _coarse(
-        (room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5)
-    )
+    image = coarse((room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5))
     labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
     return View(degraded(image, random), on_cells(labels), float(angle))
 
@@ -82,7 +86,7 @@ def close_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator
     source = cv2.GaussianBlur(photo.images[0], (0, 0), max(0.3, 0.3 * side / pixels))
     image = cv2.warpAffine(source, matrix, (pixels, pixels), borderValue=source.mean((0, 1)).tolist())
     labels = cv2.warpAffine(photo.labels, matrix, (pixels, pixels), flags=cv2.INTER_NEAREST, borderValue=IGNORE)
-    return View(degraded(_coarse(image, random.uniform(1, 4)), random), on_cells(labels), float(np.radians(angle)))
+    return View(degraded(coarse(image, random.uniform(1, 4)), random), on_cells(labels), float(np.radians(angle)))
 
 
 def on_cells(labels: np.ndarray) -> np.ndarray:
@@ -90,7 +94,7 @@ def on_cells(labels: np.ndarray) -> np.ndarray:
     return cv2.resize(labels, size, interpolation=cv2.INTER_NEAREST_EXACT)
 
 
-def _coarse(image: np.ndarray, factor: float) -> np.ndarray:
+def coarse(image: np.ndarray, factor: float) -> np.ndarray:
     """An image as if it had been enlarged by this factor."""
     return cv2.resize(
         cv2.resize(image, None, fx=1 / factor, fy=1 / factor, interpolation=cv2.INTER_AREA), image.shape[1::-1]

@@ -12,20 +12,29 @@ from motionveil.networks.engine import FileSource, load_network
 torch = pytest.importorskip("torch")
 pytest.importorskip("onnx")
 
+from recipes.dinov2.clutter_head import ClutterHead  # noqa: E402
 from recipes.dinov2.head import Head  # noqa: E402
 from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
 
 
-@pytest.mark.parametrize("kind", [Head, OwnersHead])
-def test_a_head_learns_and_its_graph_agrees_with_it(kind: type[Head | OwnersHead], tmp_path: Path) -> None:
+@pytest.mark.parametrize("kind", [Head, OwnersHead, ClutterHead])
+def test_a_head_learns_and_its_graph_agrees_with_it(
+    kind: type[Head | OwnersHead | ClutterHead], tmp_path: Path
+) -> None:
     torch.manual_seed(0)
     tokens = torch.nn.functional.layer_norm(torch.randn(2, 3, 384), (384,))
     labels = (torch.arange(12) // 4).repeat(8, 1).byte()
-    torch.save((tokens, labels, torch.tensor(0.0)), tmp_path / "view.pt")
-    train(head := kind(1), [tmp_path / "view.pt"], 40)
+    train(head := kind(1), [(tokens, labels, torch.tensor(0.0))], 40)
     source = FileSource(tmp_path / "head.onnx", dynamic=True, data=head.graph(["tokens"]).SerializeToString())
     found = load_network(source)(tokens[None].numpy())
     assert np.array_equal(found[0][0, ..., 0] > 0, labels > 0)
     for one, two in zip(found, head.eval()(tokens.permute(2, 0, 1)[None]), strict=True):
         assert np.abs(one - two.detach().permute(0, 2, 3, 1).numpy()).max() < 0.05 * np.abs(one).max()
+
+
+def test_a_head_starts_with_the_outlines_of_another(tmp_path: Path) -> None:
+    first, second, tokens = OwnersHead(1).eval(), ClutterHead(1).eval(), torch.randn(1, 384, 3, 3)
+    (tmp_path / "head.onnx").write_bytes(first.graph(["tokens"]).SerializeToString())
+    second.start_from(tmp_path / "head.onnx")
+    assert torch.allclose(first(tokens)[0], second(tokens)[0][:, :1], atol=2e-3)

@@ -1,4 +1,4 @@
-"""The embedded DINOv2-small (Oquab et al., TMLR 2024): descriptors of anything, and a head that recognises people."""
+"""The embedded DINOv2-small (Oquab et al., TMLR 2024): descriptors of anything, and heads that recognise people."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ NAME, PATCH, BLOCKS = "dinov2_vits14", 14, 12
 TRUNK_PATH, HEAD_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.onnx"
 PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trunk that the head reads
 OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
+CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion, from the same tokens, that knows what people hold
 
 
 class PersonMaps(NamedTuple):
@@ -50,6 +51,7 @@ class PersonClassifier:
     def __init__(self, *, threads: int | None = None) -> None:
         self._trunk = load_network(FileSource(TRUNK_PATH, OWNERS_TOKENS, dynamic=True, compact=True), threads=threads)
         self._head = load_network(FileSource(HEAD_PATH, dynamic=True), threads=threads)
+        self._clutter = load_network(FileSource(CLUTTER_PATH, dynamic=True), threads=threads)
         self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
@@ -67,7 +69,9 @@ class PersonClassifier:
         return self._trunk(imaging.resize_image(image, (rows * PATCH, columns * PATCH))[None])
 
     def _maps(self, tokens: tuple[Any, ...]) -> PersonMaps:
-        logits, up = (each[0] for each in self._head(*tokens[-len(PEOPLE_TOKENS) :]))
+        # The two heads err in different places.
+        pairs = zip(self._head(*tokens[-len(PEOPLE_TOKENS) :]), self._clutter(*tokens), strict=True)
+        logits, up = ((one[0] + two[0]) / 2 for one, two in pairs)
         odds = np.exp(logits.clip(-30, 30))
         parts = odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True)
         return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
