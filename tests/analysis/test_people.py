@@ -12,6 +12,7 @@ import pytest
 from scripts.fidelity import frames_at
 
 from motionveil._core.types import UInt8Array
+from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.landmarks import Finder, with_landmarks
 from motionveil.analysis.people import PeopleFinder
 from motionveil.networks.landmarks import LandmarkEstimator
@@ -123,3 +124,15 @@ def test_neighbours_do_not_cost_somebody_an_arm(finder: PeopleFinder, data_dir: 
     wrists = np.array(teacher.keypoints)[WRIST : WRIST + 2]
     assert wrists[:, 2].min() >= VISIBLE
     assert np.ptp(wrists[:, 0]) > 140
+
+
+def test_a_barbell_is_not_part_of_its_lifter(finder: PeopleFinder, data_dir: Path) -> None:
+    covered = found_in(finder, frames_at(data_dir / "clips" / "clean_and_jerk.mp4", [0])[0])
+    assert covered[110:160, 165:175].all()
+    assert not covered[95:125, 100:120].any()
+
+
+def test_small_faces_in_a_video_call_get_heads(finder: PeopleFinder, cases_dir: Path) -> None:
+    people = Analyser(finder, LandmarkEstimator()).detect(frames_at(cases_dir / "31_call_grid.mp4", [24])[24])
+    assert sum(each.head is not None for each in people) >= 6
+    assert all(np.array(each.keypoints)[0, 1] > np.array(each.head)[1] for each in people if each.has_joints)

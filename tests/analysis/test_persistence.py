@@ -264,3 +264,11 @@ def test_a_larger_face_on_a_shirt_does_not_take_the_head_for_an_instant() -> Non
     people = [replace(walker(), head=standing(eyes=0.5).head) for _ in range(11)]
     people[5] = replace(walker(), head=np.array(Head(70, 70, 19, 0, 1, 0, 0, -1, 0.5), np.float32))
     assert np.array([*smoothed(keyframes_of(people), Tuning())][5].detections[0].head)[1] == pytest.approx(32, abs=1)
+
+
+@pytest.mark.parametrize("ankle", [0.1, 0.9])
+def test_a_hidden_knee_counts_as_seen_if_its_foot_is(ankle: float) -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[[KNEE, ANKLE], 2] = 0.2, ankle
+    found = calmed([replace(walker(), keypoints=keypoints)] * 5)[2]
+    assert (np.array(found.keypoints)[KNEE, 2] > 0.5) == (ankle > 0.5)

@@ -94,7 +94,8 @@ def test_a_sliver_of_somebody_who_is_lost_is_covered_but_left_to_its_host(width:
     *_, last = separated([replace(first, detections=(*first.detections, lost)), second], Tuning())
     host, piece = last.detections
     assert piece.box == lost.box
-    assert piece.without_guesses().silhouette.any() == is_drawn != host.silhouette.all()
+    assert not piece.is_assumed  # or else its cover would not be carried on
+    assert piece.is_glimpse == host.silhouette.all() != is_drawn
 
 
 def test_legs_that_are_taken_for_a_hand_once_do_not_become_one() -> None:

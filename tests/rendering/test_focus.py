@@ -86,3 +86,9 @@ def test_a_figure_that_changes_its_owner_stays_opaque() -> None:
     other = disc()._replace(person=disc().person._replace(number=2))
     middle = film([disc()] * 2 + [other] * 7)[:, 100]
     assert middle.min() >= middle[0] - 2
+
+
+@pytest.mark.parametrize(("left", "is_opaque"), [(0, True), (60, False)])
+def test_who_walks_in_from_the_side_does_not_fade_in(left: int, is_opaque: bool) -> None:
+    person = disc().person._replace(box=(left, 60, left + 80, 140), keypoints=np.ones((len(KEYPOINTS), 4), np.float32))
+    assert (film([None, disc()._replace(person=person)])[1, 100] > 200) == is_opaque

@@ -1,5 +1,7 @@
 """Parts that a mask does not show: those that only landmarks name, and those behind somebody else."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -13,7 +15,7 @@ from motionveil.scene.frames import SceneFrame, Subject
 from motionveil.scene.keypoints import BODY, HIP, KEYPOINTS, WRIST, Head
 from motionveil.scene.scene import FRINGE, HEAD, Detection
 
-from ..analysis.test_plausibility import standing
+from ..analysis.test_persistence import walker
 
 GRID, TORSO = (200, 200), 1 + BODY_PARTS.index("torso")
 
@@ -41,13 +43,23 @@ def test_a_trunk_goes_on_behind_somebody_else_but_not_behind_a_thing() -> None:
     assert continued_behind(behind, [nearer]).shares[[30, 70], 20].tolist() == [1, 0]
 
 
-@pytest.mark.parametrize(("depth", "is_drawn"), [(-60, True), (60, False)])
-def test_a_body_hides_the_forearms_behind_it(depth: float, is_drawn: bool) -> None:
-    person, picture = Subject([standing()], [1.0]).silhouette(GRID, range(1, FRINGE)), np.zeros((*GRID, 3), np.uint8)
+def drawn(detection: Detection) -> np.ndarray:
+    """A blue figure on black."""
+    person, picture = Subject([detection], [1.0]).silhouette(GRID, range(1, FRINGE)), np.zeros((*GRID, 3), np.uint8)
     assert person is not None
-    assert person.keypoints is not None
-    person.keypoints[BODY.stop :], person.keypoints[WRIST:HIP, 3] = 0, depth
     (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0)
     for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1):
         lay(picture, 1, layer)
-    assert (picture[90, 70, 0] > 100) == is_drawn
+    return picture
+
+
+@pytest.mark.parametrize(("depth", "is_drawn"), [(-60, True), (60, False)])
+def test_a_body_hides_the_forearms_behind_it(depth: float, is_drawn: bool) -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[WRIST:HIP, 3] = depth
+    assert (drawn(replace(walker(), keypoints=keypoints))[90, 70, 0] > 100) == is_drawn
+
+
+@pytest.mark.parametrize(("rows", "is_drawn"), [(110, True), (70, False)])
+def test_shins_are_added_to_thighs_but_no_legs_to_a_trunk(rows: int, is_drawn: bool) -> None:
+    assert drawn(replace(walker(), cells=walker().cells[:rows]))[148, 55].any() == is_drawn

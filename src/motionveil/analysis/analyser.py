@@ -218,7 +218,8 @@ class Analyser:
         finder = Finder.of(image, self.landmarks)
         people = with_limbs(with_landmarks(found, finder), opinion.grid)
         if not has_close_ups(people, opinion):
-            return finder.with_missed_hands(completed(people, partial(self.people.owners, image), finder))
+            people = finder.with_missed_hands(completed(people, partial(self.people.owners, image), finder))
+            return [finder.with_profile(each) if each.head is None else each for each in people]
         quick, owners = self.people.owners(image)
         faces = (each.head for each in people if each.head is not None and has_face(each))
         if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:

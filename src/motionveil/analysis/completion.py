@@ -58,7 +58,7 @@ def _is_lone_hand(person: Detection, grid: tuple[int, int]) -> bool:
 
 
 def _missed(covered: Mask, window: Box, opinion: Opinion, owners: OwnerMaps) -> Iterator[Detection]:
-    """Yield what both heads see in a window, beyond the rim of its covered cells (h, w), as uncertain people."""
+    """Yield what all heads see in a window, beyond the rim of its covered cells (h, w), as uncertain people."""
     rim, seen = _RIM * max(covered.shape), _seen(opinion, owners) & ~covered
     pieces = imaging.components(imaging.dilate(seen & ~imaging.dilate(covered, rim), rim))
     for piece in (pieces == number for number in range(1, pieces.max() + 1)):
@@ -81,7 +81,7 @@ def _is_partial(person: Detection, grid: tuple[int, int]) -> bool:
 def _with_rest(
     person: Detection, others: Sequence[Detection], window: Box, opinion: Opinion, owners: OwnerMaps
 ) -> Detection:
-    """Add what both heads see attached to somebody, beyond a mere rim. If it may be another's, it is only covered."""
+    """Add what all heads see attached to somebody, beyond a mere rim. If it may be another's, it is only covered."""
     own, *theirs = (each.silhouette_in(window) for each in (person, *others))
     seen, rim = _seen(opinion, owners), _RIM * max(own.shape)
     if seen[own].mean() < 0.5:

@@ -19,6 +19,7 @@ from ..networks.landmarks import LandmarkEstimator, Pose, Square
 from ..scene.keypoints import (
     ANKLE,
     BODY,
+    ELBOW,
     HANDS,
     HEEL,
     HIP,
@@ -48,7 +49,7 @@ from .tracking import best_pairs
 
 _BODY_SIZE = 24  # in pixels, from which people get joints
 _HAND_SIZE = 32  # in pixels, from which hands get landmarks
-_LARGE_HEAD = 0.03  # share of the frame from which a head gets a close look
+_LARGE_HEAD = 0.03  # share of the frame from which a head gets a close look, although joints show it
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
 _ALIGNED = 0.15  # see `Square.distance`: a square this near to the proposed one is good enough
@@ -161,8 +162,9 @@ class Finder:
         return [face for face in found if face is not None]
 
     def with_profile(self, person: Detection) -> Detection:
-        """Look closely at a large head for its face. The detector knows profiles; the landmark network does not."""
-        if len(cells := next(pieces_of(person, HEAD), np.zeros((0, 2), np.float32))) < _LARGE_HEAD * np.prod(self.grid):
+        """Look closely at a head for its face. The detector knows profiles; the landmark network does not."""
+        least = (FACE_SIZE / self.scale) ** 2 if person.head is None else _LARGE_HEAD * np.prod(self.grid)
+        if len(cells := next(pieces_of(person, HEAD), np.zeros((0, 2), np.float32))) < least:
             return person
         centre, size = cells.mean(0), float(np.sqrt(len(cells)))
         for square, points in self.estimator.faces(self.image, self._enlarged(Square(centre, 5 * size))):
@@ -341,7 +343,8 @@ class Finder:
             return head
         centre = np.array([head.x + 0.4 * head.radius * head.ahead_x, head.y], np.float32)
         face = self._face(self._enlarged(Square(centre, 3.2 * head.radius, angle_of(-np.array(head[3:5])))))
-        return head if face is None else head_of_face(face)
+        finer = head if face is None else head_of_face(face)
+        return finer if np.dot(finer[3:5], head[3:5]) > 0 else head  # the network can turn a small face over
 
     def _face(self, square: Square) -> Float32Array | None:
         """The landmarks (468, 3) of the face in a square of the image; None if there is none."""
@@ -407,9 +410,10 @@ def is_same_hand(hand: Float32Array, other: Float32Array) -> bool:
 
 
 def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[Float32Array]) -> bool:
-    """Whether a body fits the size of its face and hands. In close-ups, the pose network makes up small ones."""
+    """Whether a body fits its face and hands. In close-ups, the pose network makes up small or inverted ones."""
     reach = reach_of(joints)
-    fits_face = face is None or _REACH[0] < reach / face.radius < _REACH[1]
+    is_above = face is not None and (joints[:ELBOW, :2].mean(0) - face[:2]) @ face[3:5] < -1.2 * face.radius
+    fits_face = face is None or (_REACH[0] < reach / face.radius < _REACH[1] and not is_above)
     return fits_face and all(size_of_hand(hand) < 0.8 * reach for hand in hands)
 
 

@@ -38,11 +38,10 @@ def separated(
             for key in sorted(lost, key=lambda key: (key in fragments, -before[key].silhouette.sum())):
                 whole = found | whole if key in fragments else whole
                 pair = _divided(expected[key], found, expected, tuning)
-                if pair and backwards:
-                    pair = _parted(expected[key], *pair.values())
-                elif pair and key not in fragments and _is_sliver(*pair.values()):
+                pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
+                if pair and key not in fragments and _is_sliver(*pair.values()):
+                    pair[key] = replace(pair[key], is_glimpse=True)
                     whole = {host: found[host] for host in pair if host != key} | whole
-                    whole[key] = replace(pair[key].shifted(0, 0), is_assumed=True, is_glimpse=True)
                 found |= pair
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))
@@ -72,13 +71,13 @@ def _divided(
 
 def _is_sliver(piece: Detection, rest: Detection) -> bool:
     """Whether a piece is so small that its owner is probably behind the host. It is covered, but not drawn."""
-    return bool(8 * piece.silhouette.sum() < rest.silhouette.sum())
+    return piece.head is None and piece.keypoints is None and bool(8 * piece.silhouette.sum() < rest.silhouette.sum())
 
 
 def _parted(expected: Detection, piece: Detection, rest: Detection) -> dict[int, Detection]:
-    """The result of `_divided` before people part; empty if the piece is a sliver of its host, or their only head."""
+    """The result of `_divided` before people part; empty if the piece is its host's only head."""
     theirs, own = (has_values(each.cells, HEAD).sum() for each in (piece, rest))
-    if theirs > max(2 * own, piece.silhouette.sum() / 2) or _is_sliver(piece, rest):
+    if theirs > max(2 * own, piece.silhouette.sum() / 2):
         return {}
     # A mere guess must neither show anybody nor shrink the cover.
     return {piece.track: replace(united(piece, expected.as_fringe()), is_recognised=False), rest.track: rest}

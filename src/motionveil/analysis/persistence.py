@@ -242,6 +242,7 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
                 keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
         return replace(person, keypoints=keypoints)
     evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
+    evidence[:, 2:4] = np.maximum(evidence[:, 2:4], evidence[:, 4:])  # a knee behind the other still leads to its foot
     # In a close-up, a forearm that enters from below the frame is a guess, unless its hand is found.
     rows, reach = track[index].rows, reach_of(keypoints)
     is_close_up = reach > _CLOSE_UP * rows and keypoints[HIP : HIP + 2, 1].min() > rows

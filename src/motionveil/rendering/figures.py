@@ -71,6 +71,7 @@ class _Side(NamedTuple):
         leg: Hip, knee, ankle, heel and toe.
         seen: How many of them were seen, from the hip.
         hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
+        sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
     """
 
     arm: list[complex]
@@ -80,6 +81,7 @@ class _Side(NamedTuple):
     leg: list[complex]
     seen: int
     hidden: float
+    sleeve: float
 
 
 class _Pose(NamedTuple):
@@ -167,7 +169,8 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
     depth = 0 if has_hand else (keypoints[WRIST + side, 3] - keypoints[SHOULDER:ELBOW, 3].mean()) / reach
     leg, hidden = [at[each // 2] for each in joints], float(np.interp(depth, _BEHIND, (0, 1)))
-    return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, leg, count, hidden)
+    sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
+    return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, leg, count, hidden, sleeve)
 
 
 def _mitten(side: _Side, pose: _Pose) -> list[Stroke]:
@@ -253,7 +256,9 @@ def _body(
 ) -> Layer:
     """The silhouette without what is drawn over it."""
     corner = complex(*person.box[:2])
-    window = Window.around([corner, complex(*person.box[2:]) - 1 - 1j, *_around_legs(pose, person.grid)], 0.5, scale, _DETAIL)
+    window = Window.around(
+        [corner, complex(*person.box[2:]) - 1 - 1j, *_around_legs(pose, person.grid)], 0.5, scale, _DETAIL
+    )
     shift, size = (corner - window.origin) * window.scale, float(np.sqrt(person.shares.sum())) * window.scale
     matrix = np.array([[window.scale, 0, shift.real], [0, window.scale, shift.imag]])
 
@@ -395,11 +400,9 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
             add([0.7 * hip + 0.3 * knee, knee, ankle], (0.26, 0.3, 0.23), outfit.trousers, 0.6)
             add([0.85 * hip + 0.15 * knee, knee, ankle], (0.3, 0.25, 0.18), outfit.trousers, light)
             add(foot * (side.seen > 2), (0.2, 0.2), _SHOES)
-    for side in (each for each in pose.sides if each.opacity):
+    for side in (each for each in pose.sides if each.opacity or each.sleeve > 0.1):
         shoulder, elbow = side.arm[:2]
-        add(
-            [0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.opacity * (1 - side.hidden)
-        )
+        add([0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.sleeve)
         add([shoulder, elbow], (0.2, 0.17), outfit.top)
     window.paint(colours, strokes)
 

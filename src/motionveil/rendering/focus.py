@@ -101,6 +101,8 @@ def _handed_over(last: Mapping[int, _Shown], present: Mapping[int, Figure]) -> d
         place = figure.place
         former = max(before, key=lambda each: shared_cells(each.place, place), default=None)
         if former is None or shared_cells(former.place, place) < _SAME * place.cells.sum():
+            if _kind(figure)[1] and (place.left <= 0 or place.box[2] >= figure.person.grid[1]):
+                shown[number] = _Shown(figure)  # who walks in from the side does not fade in
             continue
         if former.person.number not in present and former.person.number in shown:
             shown[number] = shown.pop(former.person.number)._replace(figure=figure, earlier=former, share=1.0)
