@@ -19,7 +19,6 @@ from ..networks.landmarks import LandmarkEstimator, Pose, Square
 from ..scene.keypoints import (
     ANKLE,
     BODY,
-    ELBOW,
     HANDS,
     HEEL,
     HIP,
@@ -412,7 +411,7 @@ def is_same_hand(hand: Float32Array, other: Float32Array) -> bool:
 def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[Float32Array]) -> bool:
     """Whether a body fits its face and hands. In close-ups, the pose network makes up small or inverted ones."""
     reach = reach_of(joints)
-    is_above = face is not None and (joints[:ELBOW, :2].mean(0) - face[:2]) @ face[3:5] < -1.2 * face.radius
+    is_above = face is not None and (joints[HIP:KNEE, :2].mean(0) - face[:2]) @ face[3:5] < -3.5 * face.radius
     fits_face = face is None or (_REACH[0] < reach / face.radius < _REACH[1] and not is_above)
     return fits_face and all(size_of_hand(hand) < 0.8 * reach for hand in hands)
 
