@@ -69,10 +69,10 @@ class PersonClassifier:
         return self._trunk(imaging.resize_image(image, (rows * PATCH, columns * PATCH))[None])
 
     def _maps(self, tokens: tuple[Any, ...]) -> PersonMaps:
-        # The two heads err in different places.
-        pairs = zip(self._head(*tokens[-len(PEOPLE_TOKENS) :]), self._clutter(*tokens), strict=True)
-        logits, up = ((one[0] + two[0]) / 2 for one, two in pairs)
-        odds = np.exp(logits.clip(-30, 30))
+        logits, up = (each[0] for each in self._head(*tokens[-len(PEOPLE_TOKENS) :]))
+        # The two heads err in different places. With the other outputs of the second, those who lie lose their heads.
+        person = (logits[..., 0] + self._clutter(*tokens)[0][0, ..., 0]) / 2
+        odds = np.exp(np.dstack([person, logits[..., 1:]]).clip(-30, 30))
         parts = odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True)
         return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
 
