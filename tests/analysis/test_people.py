@@ -17,7 +17,7 @@ from motionveil.analysis.landmarks import Finder, with_landmarks
 from motionveil.analysis.people import PeopleFinder
 from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.scene.keypoints import VISIBLE, WRIST, Head
-from motionveil.scene.scene import grid_of, union
+from motionveil.scene.scene import HEAD, grid_of, union
 
 pytestmark = pytest.mark.data
 
@@ -136,3 +136,8 @@ def test_small_faces_in_a_video_call_get_heads(finder: PeopleFinder, cases_dir: 
     people = Analyser(finder, LandmarkEstimator()).detect(frames_at(cases_dir / "31_call_grid.mp4", [24])[24])
     assert sum(each.head is not None for each in people) >= 6
     assert all(np.array(each.keypoints)[0, 1] > np.array(each.head)[1] for each in people if each.has_joints)
+
+
+def test_the_head_of_a_man_on_a_bed_is_named(finder: PeopleFinder, data_dir: Path) -> None:
+    people = finder(frames_at(data_dir / "judge" / "clips" / "lying_on_bed.mp4", [104])[104])
+    assert any(np.isin(each.within((164, 160, 172, 168)), HEAD).any() for each in people)
