@@ -84,3 +84,8 @@ def test_a_stale_opinion_does_not_rename_the_head_of_a_neighbour() -> None:
 def test_somebody_whom_the_second_head_misses_keeps_their_silhouette() -> None:
     nobody = OwnerMaps(np.full((50, 50), -2, np.float32), np.zeros((25, 25, 16), np.float32))
     assert with_close_ups([close_up(TORSO)], opinion_of(TORSO), nobody)[0].silhouette.all()
+
+
+def test_an_arm_is_told_from_a_table_that_makes_up_most_of_its_silhouette() -> None:
+    arm_and_table = replace(close_up(TORSO), left=50)
+    assert corrected(opinion_of(TORSO, beside=0.3), arm_and_table).cells[90, [20, 120]].tolist() == [TORSO, FRINGE]

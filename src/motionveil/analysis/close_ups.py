@@ -21,6 +21,7 @@ from .plausibility import has_face, within_frame
 _LARGE = 4.0  # least root of the area of somebody whom DINOv2 can outline, in patches
 _HUGE = 0.12  # share of the frame from which it does so better than the pose network
 _PRIOR, _LEVEL = 0.5, 1.0  # in logits: the weight of the segmenter's outline, and the highest level of DINOv2's
+_CORE = 85  # percentile of the logits in a silhouette
 _HEAD, _MAYBE = 0.4, 0.2  # probabilities of a head
 _AROUND = 3.0  # patches around the core of a large head that may be more of it
 _OF_LEGS = 0.15  # least share of legs in somebody who shows them
@@ -73,7 +74,8 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     # A head in their fringe may be that of a neighbour who was missed.
     is_taken = np.any([local.head >= _HEAD, *(each.silhouette_in(person.box) for each in others)], 0)
     # DINOv2 is faintly sure of whatever somebody touches, so the level rises with its certainty about them.
-    level = min(float(np.median(logits[person.silhouette])) / 4, _LEVEL)
+    # That is taken from their core, as most of a silhouette can be the table on which an arm rests.
+    level = min(float(np.percentile(logits[person.silhouette], _CORE)) / 4, _LEVEL)
     inside = imaging.smooth(logits + np.where(person.silhouette, _PRIOR, -_PRIOR), opinion.patch / 10) > level
     inside &= person.silhouette | ~is_taken
     are_legs = (local.parts == _LEG)[person.silhouette].mean() > 2 * _OF_LEGS  # ankles are thinner than a patch
