@@ -272,3 +272,27 @@ def test_a_hidden_knee_counts_as_seen_if_its_foot_is(ankle: float) -> None:
     keypoints[[KNEE, ANKLE], 2] = 0.2, ankle
     found = calmed([replace(walker(), keypoints=keypoints)] * 5)[2]
     assert (np.array(found.keypoints)[KNEE, 2] > 0.5) == (ankle > 0.5)
+
+
+def bust(size: int, part: int = HEAD[0]) -> Detection:
+    """A trunk without landmarks, below a square of one part of the head."""
+    cells = np.zeros((160, 100), np.uint8)
+    cells[80:], cells[80 - size : 80, 50 - size // 2 : 50 + size // 2] = TORSO, part
+    return Detection(40, 20, cells, 0.9, track=1)
+
+
+@pytest.mark.parametrize(
+    ("size", "part", "is_head"), [(70, HEAD[0], True), (70, HEAD[-1], False), (30, HEAD[-1], True)]
+)
+def test_a_large_head_without_a_face_shows_hair(size: int, part: int, is_head: bool) -> None:
+    assert (decided([bust(size, part) for _ in range(10)])[5].head is not None) == is_head
+
+
+def test_a_guessed_head_keeps_its_size() -> None:
+    people = decided([bust(size) for size in [30] * 15 + [70] * 6])
+    assert people[0].head is not None
+    assert all(each.head is None or Head(*each.head).radius < 20 for each in people)
+
+
+def test_copies_do_not_confirm_a_guessed_head() -> None:
+    assert all(each.head is None for each in decided([replace(bust(30), is_assumed=n != 5) for n in range(10)]))

@@ -36,6 +36,7 @@ from ..scene.keypoints import (
 from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
+from .heads import FACE_SIZE
 from .plausibility import has_face, share_under, within_frame, without_joints
 from .tuning import INSTANT, Tuning
 
@@ -44,6 +45,7 @@ _NOISE = 2.0  # cells by which landmarks tremble
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
 _FLESH, _UNEXPLAINED = 0.6, (0.1, 0.25)  # in upper arms around bones; the same limits for the silhouette beyond that
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
+_HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _ROLL = 0.7  # least cosine of the angle between them
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLEAR = 0.7  # least confidence of a limb that persists
@@ -318,6 +320,8 @@ def _for_head(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float
         return 1.0
     if last is None or (before := last.person.head) is None:
         return _ALONE
+    if Head(*head).eyes < 0 and (now.person.is_assumed or last.person.is_assumed):  # a copy confirms no guess
+        return _ALONE
     slip = _slip(head[None, :2], before[None, :2], now.centre - last.centre, keyframe)
     return 1.0 if slip < min(head[2], before[2]) and _are_alike(Head(*head), Head(*before)) else _MISSED
 
@@ -343,9 +347,19 @@ def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> De
     heads = [own if has_face(now.person) and own and (not known or _are_alike(own, _head_of(known))) else None]
     heads += [known and _carried(known, now, own if is_steady else None)]
     if lasts:
-        heads += [own if is_steady else None, *(_carried(each, now, None) for each in nearest[:1])]
+        guesses = filter(None, [own if is_steady else None, *(_carried(each, now, None) for each in nearest[:1])])
+        heads += [each for each in guesses if each.eyes >= 0 or _is_credible(each, known, track)]
     head = next(filter(None, heads), None)
     return within_frame(replace(now.person, head=None if head is None else np.array(head, np.float32)))
+
+
+def _is_credible(guess: Head, known: _Witness | None, track: Sequence[_Witness]) -> bool:
+    """Whether a head from the parts has its usual size. If no face is known, a large one must show hair on top."""
+    heads = [(_head_of(each), each.person) for each in ([known] if known else track) if each.person.head is not None]
+    if not 1 / _HEAD_GROWTH < guess.radius / np.median([head.radius for head, _ in heads]) < _HEAD_GROWTH:
+        return False
+    has_hair = (head.down_y > 0 and share_under(head, person, HEAD[:1]) > _HAIR for head, person in heads)
+    return bool(known) or guess.radius <= FACE_SIZE or any(has_hair)
 
 
 def _is_taken(then: _Witness, now: _Witness) -> bool:
