@@ -74,8 +74,9 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     # A head in their fringe may be that of a neighbour who was missed.
     is_taken = np.any([local.head >= _HEAD, *(each.silhouette_in(person.box) for each in others)], 0)
     # DINOv2 is faintly sure of whatever somebody touches, so the level rises with its certainty about them.
-    # That is taken from their core, as most of a silhouette can be the table on which an arm rests.
-    level = min(float(np.percentile(logits[person.silhouette], _CORE)) / 4, _LEVEL)
+    # In a close-up, most of a silhouette can be the table on which an arm rests, so only its core counts.
+    certainty = np.percentile(logits[person.silhouette], _CORE if is_close_up(person, opinion.grid) else 50)
+    level = min(float(certainty) / 4, _LEVEL)
     inside = imaging.smooth(logits + np.where(person.silhouette, _PRIOR, -_PRIOR), opinion.patch / 10) > level
     inside &= person.silhouette | ~is_taken
     are_legs = (local.parts == _LEG)[person.silhouette].mean() > 2 * _OF_LEGS  # ankles are thinner than a patch
