@@ -141,8 +141,3 @@ def test_small_faces_in_a_video_call_get_heads(finder: PeopleFinder, cases_dir: 
 def test_the_head_of_a_man_on_a_bed_is_named(finder: PeopleFinder, data_dir: Path) -> None:
     people = finder(frames_at(data_dir / "judge" / "clips" / "lying_on_bed.mp4", [104])[104])
     assert any(np.isin(each.within((164, 160, 172, 168)), HEAD).any() for each in people)
-
-
-def test_a_man_behind_a_pole_is_found(finder: PeopleFinder, data_dir: Path) -> None:
-    frame = frames_at(data_dir / "judge/clips/street_720p.mp4", [217])[217]
-    assert found_in(finder, frame)[310:340, 202:208].mean() > 0.9

@@ -38,7 +38,6 @@ _QUICK_PATCHES = 220  # of a look of DINOv2 at a place in doubt, at most
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
 _HINT, _LEAST, _SURE = 0.1, 0.2, 0.55  # scores for a close look, for a person, and for one who needs no second opinion
 _DISPUTED = 0.35  # score from which DINOv2 must look closely before it overrules the segmenter
-_NARROW = 1.5  # width in patches of the box of somebody whom DINOv2 may overlook
 _SMALL, _MEDIUM = 0.2, 0.4  # of the short side: people who always get a close look, and the largest who may
 _CROP, _CROP_PATCHES, _CONTEXT = 128, 81, 1.7  # a close look: pixels, patches, and its side relative to the person
 _GLANCE = 160  # short side of a glance at a large place, in pixels
@@ -223,25 +222,12 @@ class PeopleFinder:
             ]
 
         people = within(_mixed(segmentation, opinion, window, self.thresholds))
-        if people:
-            is_open = _is_small(box, opinion.grid) and all(each.score < _SURE for each in people)
-        else:  # in a whole frame, DINOv2 overlooks those who are narrower than a patch
-            is_open = min(box[2] - box[0], box[3] - box[1]) < _NARROW * opinion.patch
-            is_open = is_open and _insists(segmentation, window, inside)
-        if not (may_ask and is_open):
-            return people, opinion
-        second = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
-        again = within(_mixed(segmentation, second, window, self.thresholds))
-        if confirmed := [each for each in again if second.person[slices(each.box)][each.silhouette].mean() >= 0.5]:
-            return confirmed, second
-        return [], second.without(inside) if people else opinion
-
-
-def _insists(found: Segmentation, window: Box, box: Box) -> bool:
-    """Whether the segmenter, looking at a window, has good reason to see somebody in a box inside it."""
-    shape, likely = (window[3] - window[1], window[2] - window[0]), found.shares[found.boxes[:, 4] >= _DISPUTED]
-    person = imaging.resize_map(found.person, shape)
-    return any((person * imaging.resize_map(each, shape))[slices(box, window)].mean() > 0.25 for each in likely)
+        if may_ask and _is_small(box, opinion.grid) and people and all(each.score < _SURE for each in people):
+            opinion = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
+            people = within(_mixed(segmentation, opinion, window, self.thresholds))
+            people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
+            opinion = opinion if people else opinion.without(inside)
+        return people, opinion
 
 
 def _tiles(length: int, most: float) -> list[slice]:
