@@ -45,8 +45,8 @@ _NOISE = 2.0  # cells by which landmarks tremble
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
 _FLESH, _UNEXPLAINED = 0.6, (0.1, 0.25)  # in upper arms around bones; the same limits for the silhouette beyond that
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
-_HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _ROLL = 0.7  # least cosine of the angle between them
+_HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLEAR = 0.7  # least confidence of a limb that persists
 _CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
@@ -354,11 +354,11 @@ def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> De
 
 
 def _is_credible(guess: Head, known: _Witness | None, track: Sequence[_Witness]) -> bool:
-    """Whether a head from the parts has its usual size. If no face is known, a large one must show hair on top."""
+    """Whether a head from the parts has its usual size. If no face is known, a large one must show hair."""
     heads = [(_head_of(each), each.person) for each in ([known] if known else track) if each.person.head is not None]
     if not 1 / _HEAD_GROWTH < guess.radius / np.median([head.radius for head, _ in heads]) < _HEAD_GROWTH:
         return False
-    has_hair = (head.down_y > 0 and share_under(head, person, HEAD[:1]) > _HAIR for head, person in heads)
+    has_hair = (share_under(head, person, HEAD[:1]) > _HAIR for head, person in heads)
     return bool(known) or guess.radius <= FACE_SIZE or any(has_hair)
 
 
