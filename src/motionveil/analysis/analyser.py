@@ -20,6 +20,7 @@ from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed
+from .exposure import brightened, gain_of
 from .gaps import carried
 from .keyframes import (
     Change,
@@ -139,7 +140,7 @@ class Analyser:
         grid, flow = (len(look.owners), look.owners.shape[1]), displacements(_flows(steps))[1][0]
         if not (lost := [moved for each in traces if (moved := each.moved(flow, grid)).is_lost(people)]):
             return look
-        finder = Finder.of(np.asarray(look.frame.image), self.landmarks)
+        finder = Finder.of(look.frame.bright, self.landmarks)
         people, picture = followed(people, lost, finder), imaging.resize_image(finder.image, grid)
         people = [each if each.colours is not None else with_colours(each, picture) for each in people]
         lost = [each for each in lost if each.is_body and each.is_lost(people)]
@@ -184,16 +185,17 @@ class Analyser:
         places = places_of(new, most + 1)
         if len(places) > most or new.mean() >= self.tuning.unexplained_share:
             places = [whole(new.shape), *places[:most]]
-        return self.people.glance(np.asarray(frame.image), places, new)
+        return self.people.glance(frame.bright, places, new)
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""
-        return [*self._people(image, index, None, ())[0], *(each for finder in self.things for each in finder(image))]
+        people, _ = self._people(brightened(image, gain_of(image)), index, None, ())
+        return [*people, *(each for finder in self.things for each in finder(image))]
 
     def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
         image = np.asarray(frame.image)
-        people, opinion = self._people(image, frame.index, opinion, places)
+        people, opinion = self._people(brightened(image, frame.gain), frame.index, opinion, places)
         things = [each for finder in self.things for each in finder(image)]
         return _Look(frame, opinion, (*people, *things), owners_of(people, grid_of(*image.shape[:2])))
 

@@ -11,12 +11,14 @@ import cv2
 import numpy as np
 
 from .. import imaging
+from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
 from ..imaging import differs
 from ..scene.keypoints import size_of_hand
 from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import Box, Detection, grid_of, slices
+from .exposure import brightened, well_exposed
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
@@ -28,7 +30,7 @@ Neighbour = tuple[UInt8Array, UInt8Array, Float32Array]  # a keyframe's luma, it
 
 @dataclass(frozen=True, eq=False)
 class Frame:
-    """A frame, with its luma on the grid of the scene. flow: see `Keyframe.flows`; None if a shot begins."""
+    """A frame, with its brightened luma on the grid. flow: see `Keyframe.flows`; None if a shot begins."""
 
     index: int
     time: float
@@ -36,15 +38,24 @@ class Frame:
     grey: UInt8Array
     flow: Float32Array | None
     is_fading: bool
+    gain: float = 1.0
+
+    @property
+    def bright(self) -> UInt8Array:
+        """The image in which people are looked for."""
+        return brightened(self.image, self.gain)
 
 
 def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
     recent = deque[UInt8Array](maxlen=2 * _FADE + 1)
-    for clip in with_motion(clips, DISFlow(short_side=144, refinements=1)):
+    originals, copies = fork(clips)
+    exposed, pairs = fork(well_exposed(copies))
+    moving = with_motion((each for each, _ in pairs), DISFlow(short_side=144, refinements=1))
+    for original, (_, gains), clip in zip(originals, exposed, moving, strict=True):
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
-        for index, (image, flow) in enumerate(zip(clip.frames, clip.flow_to_previous or (), strict=True)):
+        for index, (image, flow) in enumerate(zip(original.frames, clip.flow_to_previous or (), strict=True)):
             grey, motion = imaging.resize_grey(image, grid), None
             if flow is None:
                 recent.clear()
@@ -54,7 +65,9 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
             recent.append(imaging.resize_image(grey, (2 * coarse[0], 2 * coarse[1])))
             triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
-            yield Frame(clip.start + index, float(clip.pts[index]), image, grey, motion, is_fading)
+            if gains[index] > 1:  # only now, as the gain would undo a fade
+                grey = imaging.resize_grey(clip.frames[index], grid)
+            yield Frame(clip.start + index, float(clip.pts[index]), image, grey, motion, is_fading, gains[index])
 
 
 def _is_mix(first: UInt8Array, middle: UInt8Array, last: UInt8Array, tuning: Tuning) -> bool:

@@ -1,0 +1,40 @@
+"""Dim video is brightened for the analysis."""
+
+import numpy as np
+
+from motionveil.analysis.exposure import brightened, gain_of
+
+from .world import RED, covered, film, pixels_of, room, scene_of
+
+
+def test_somebody_who_shows_for_one_dim_frame_is_covered() -> None:
+    frames = film(12, (RED, lambda t: 100 if t == 4 else None))
+    assert covered(frames // 4, scene_of(frames // 4))[pixels_of(frames, RED)].all()
+
+
+def test_a_cut_between_dim_shots_is_found() -> None:
+    frames = film(10) // 5
+    frames[:5, :, :120] -= 10
+    frames[5:, :, 120:] -= 10
+    assert [each.index for each in scene_of(frames).keyframes() if each.flows is None] == [0, 5]
+
+
+def test_somebody_in_a_spotlight_is_not_washed_out() -> None:
+    frame = room() // 5
+    frame[50:60, 100:110] = 250, 180, 120
+    result = brightened(frame, gain_of(frame))
+    assert (result[50:60, 100:110] == (250, 180, 120)).all()
+    assert result[:30].mean() > 3 * frame[:30].mean()
+
+
+def test_the_gain_follows_the_light_but_not_a_bright_shirt() -> None:
+    dim = room() // 4
+    gain = gain_of(dim)
+    dim[30:100, 100:120] = 255
+    assert gain_of(dim, gain) == gain > 3
+    assert gain_of(room(), gain) == 1
+
+
+def test_a_black_frame_stays_black() -> None:
+    black = np.zeros((3, 5, 3), np.uint8)
+    assert np.array_equal(brightened(black, gain_of(black)), black)
