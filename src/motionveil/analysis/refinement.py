@@ -47,6 +47,8 @@ class Summary:
     quality: float = 0.0  # of the best sighting
     score: float = 0.0  # the highest
     histogram: Float32Array | None = None  # the sum of those of its detections
+    first_colours: Float32Array | None = None  # those of its first detection
+    last_colours: Float32Array | None = None
     contacts: dict[int, float] = field(default_factory=dict)  # whom it came out of, or vanished in, and first when
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
@@ -106,6 +108,8 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             summary.handedness += _handedness(each)
             summary.has_landmarks |= each.keypoints is not None or each.head is not None
             if each.colours is not None:
+                summary.first_colours = each.colours if summary.histogram is None else summary.first_colours
+                summary.last_colours = each.colours
                 weighted = each.colours**2 * np.float32(quality)
                 summary.histogram = weighted if summary.histogram is None else summary.histogram + weighted
         for each in before.detections if before else ():
@@ -146,6 +150,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
             continue
         resolved[key] = track = max(earlier, key=lambda each: similarity(each.colours, piece.colours))
         assert track.histogram is not None and piece.histogram is not None  # noqa: PT018
+        track.last_colours = piece.last_colours if piece.end > track.end else track.last_colours
         track.turns += (key,) * int(piece.start <= track.end)
         track.runs, track.contacts = sorted(track.runs + piece.runs), piece.contacts | track.contacts
         track.occluded |= piece.occluded
@@ -170,6 +175,10 @@ def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
         return False
     height = max(last[3] - last[1], first[3] - first[1])
     is_near = np.hypot(*(centre_of(last) - centre_of(first))) <= tuning.join_distance * height
+    # The light changes along a track, and so does what is seen of somebody. Within an instant, neither does.
+    is_seamless = 0 < piece.start - track.end <= INSTANT and _share(last, first) >= 0.5
+    if is_seamless and similarity(track.last_colours, piece.first_colours) >= tuning.same_colours:
+        return True
     return bool(is_near) and similarity(track.colours, piece.colours) >= tuning.same_colours
 
 
