@@ -1,9 +1,11 @@
 """Dim video is brightened for the analysis."""
 
 import numpy as np
+import pytest
 
-from motionveil.analysis.exposure import brightened, gain_of
+from motionveil.analysis.exposure import brightened, gain_of, well_exposed
 
+from ..conftest import clips_of
 from .world import RED, covered, film, pixels_of, room, scene_of
 
 
@@ -28,11 +30,11 @@ def test_somebody_in_a_spotlight_is_not_washed_out() -> None:
 
 
 def test_the_gain_follows_the_light_but_not_a_bright_shirt() -> None:
-    dim = room() // 4
-    gain = gain_of(dim)
-    dim[30:100, 100:120] = 255
-    assert gain_of(dim, gain) == gain > 3
-    assert gain_of(room(), gain) == 1
+    frames = film(5) // 5
+    frames[1, 30:100, 100:140], frames[2], frames[3] = 255, room(), 0
+    frames[4] = room()
+    gains = [gain for _, each in well_exposed(clips_of(frames)) for gain in each]
+    assert gains == pytest.approx([3.5, 3.5, 1, 3.5, 1], rel=0.05)
 
 
 def test_a_black_frame_stays_black() -> None:

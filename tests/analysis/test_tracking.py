@@ -135,10 +135,12 @@ def test_people_who_part_are_divided_for_an_instant_before() -> None:
     assert not divided[1][1].is_recognised
 
 
-@pytest.mark.parametrize(("pause", "step", "count"), [(0, 0.0, 1), (3, 0.0, 2), (0, 0.8, 2)])
-def test_pieces_are_joined_if_they_look_alike_where_they_meet(pause: int, step: float, count: int) -> None:
+@pytest.mark.parametrize(
+    ("pause", "hues", "count"), [(0, (0.7, 1.2), 1), (3, (0.7, 1.2), 2), (0, (1.4, 1.1), 2), (0, (0.7, 1.57), 2)]
+)
+def test_pieces_are_joined_if_they_look_alike_where_they_meet(pause: int, hues: Sequence[float], count: int) -> None:
     first = [(replace(person(40, hue), track=1),) for hue in (0, 0, 0, 0.3, 0.7)]
-    second = [(replace(person(40, hue), track=2),) for hue in (0.7 + step, 1.5, 1.5, 1.5)]
+    second = [(replace(person(40, hue), track=2),) for hue in (hues[0], *[hues[1]] * 9)]
     summaries = dict[int, Summary]()
     list(summarise(tracked([*first, *[()] * pause, *second], Tuning()), summaries, Tuning()))
     assert len({each.number for each in resolve(summaries, Tuning()).values()}) == count

@@ -12,19 +12,20 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Picture, UInt8Array
 
-_WHITE = 170  # level to which the highlights of a dim frame are raised
+_WHITES, _GAINS = (42, 70, 100), (3.5, 2.1, 1.0)  # by the 95th percentile of a frame; more gain would raise only noise
 _ROOM = 9  # pixels of the thumbnail over which the gain falls off
-_GAINS = 1.4, 3.5  # the least change of gain, and the largest gain, beyond which there is mostly noise
+_DOUBLING = 4.0  # seconds in which the gain may double in steady light
 
 
-def gain_of(frame: Picture, last: float = 1.0) -> float:
-    """The factor, 1 or more, by which a frame (H, W, 3) is too dark.
+def gain_of(frame: Picture) -> float:
+    """The factor, 1 or more, by which a frame (H, W, 3) is too dark."""
+    return _measured(frame)[0]
 
-    last: that of the frame before. It is kept while it fits, as each change looks like motion and like other clothes.
-    """
-    (step, most), highlights = _GAINS, np.percentile(_levels(frame), (99, 90)).clip(1)
-    ideal, bearable = (_WHITE / highlights).clip(1, most).tolist()
-    return last if ideal / step < last < bearable * step else float(ideal if ideal >= step else 1)
+
+def _measured(frame: Picture) -> tuple[float, float]:
+    """The result of `gain_of`, and the median level."""
+    median, white = np.percentile(_levels(frame)[::2, ::2], (50, 95)).tolist()
+    return float(np.interp(white, _WHITES, _GAINS)), max(1.0, median)
 
 
 def brightened(frame: Picture, gain: float) -> UInt8Array:
@@ -32,9 +33,9 @@ def brightened(frame: Picture, gain: float) -> UInt8Array:
     if gain == 1:
         return np.asarray(frame)
     gains = (255 / cv2.dilate(_levels(frame).clip(1), np.ones((_ROOM + 2,) * 2, np.uint8))).clip(1, gain)
-    sixteenths = cv2.convertScaleAbs(cv2.blur(gains, (_ROOM, _ROOM)), alpha=16)
-    factors = imaging.resize_image(cv2.merge([sixteenths] * 3), frame.shape)
-    return np.asarray(cv2.multiply(np.asarray(frame), factors, scale=1 / 16))
+    steps = cv2.convertScaleAbs(cv2.blur(gains, (_ROOM, _ROOM)), alpha=64)
+    factors = imaging.resize_image(cv2.merge([steps] * 3), frame.shape)
+    return np.asarray(cv2.multiply(np.asarray(frame), factors, scale=1 / 64))
 
 
 def _levels(frame: Picture) -> UInt8Array:
@@ -43,9 +44,17 @@ def _levels(frame: Picture) -> UInt8Array:
 
 
 def well_exposed(clips: Iterable[Clip]) -> Iterator[tuple[Clip, list[float]]]:
-    """Yield each clip of a video with brightened frames, and their gains."""
-    gain = 1.0
+    """Yield each clip of a video with brightened frames, and their gains.
+
+    The gain jumps only as far as the light does. Any other jump would look like a cut, and like other clothes.
+    """
+    last: tuple[float, float, float] | None = None
     for clip in clips:
-        gains = [gain := gain_of(frame, gain) for frame in clip.frames]
+        gains = list[float]()
+        for time, (wanted, median) in zip(map(float, clip.pts), map(_measured, clip.frames), strict=True):
+            then, gain, light = last or (time, wanted, median)
+            (low, high), drift = sorted((gain, gain * light / median)), 2 ** min(abs(time - then) / _DOUBLING, 2)
+            gains.append(min(max(wanted, low / drift), high * drift))
+            last = time, gains[-1], median
         is_dim = max(gains, default=1) > 1
         yield replace(clip, frames=np.stack([*map(brightened, clip.frames, gains)])) if is_dim else clip, gains

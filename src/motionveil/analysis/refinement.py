@@ -32,6 +32,7 @@ from .tracking import are_at_one_depth, hides, length_of, similarity
 from .tuning import INSTANT, Tuning
 
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
+_RELIT = 0.6  # least similarity of somebody to themselves in another light
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -177,9 +178,10 @@ def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
     is_near = np.hypot(*(centre_of(last) - centre_of(first))) <= tuning.join_distance * height
     # The light changes along a track, and so does what is seen of somebody. Within an instant, neither does.
     is_seamless = 0 < piece.start - track.end <= INSTANT and _share(last, first) >= 0.5
-    if is_seamless and similarity(track.last_colours, piece.first_colours) >= tuning.same_colours:
+    likeness, at_seam = similarity(track.colours, piece.colours), similarity(track.last_colours, piece.first_colours)
+    if is_seamless and likeness >= _RELIT and at_seam >= tuning.same_colours:
         return True
-    return bool(is_near) and similarity(track.colours, piece.colours) >= tuning.same_colours
+    return bool(is_near) and likeness >= tuning.same_colours
 
 
 def _takes_over(run: Run, track: Summary) -> bool:
