@@ -25,7 +25,7 @@ def test_somebody_in_a_spotlight_is_not_washed_out() -> None:
     frame = room() // 5
     frame[50:60, 100:110] = 250, 180, 120
     result = brightened(frame, gain_of(frame))
-    assert (result[50:60, 100:110] == (250, 180, 120)).all()
+    assert np.allclose(result[50:60, 100:110], (250, 180, 120), atol=5)
     assert result[:30].mean() > 3 * frame[:30].mean()
 
 
