@@ -47,6 +47,13 @@ def test_a_man_on_a_bed_is_found_in_any_orientation(finder: PeopleFinder, data_d
     assert found[~man].mean() < 0.12  # bedding next to him is covered too, but not the room
 
 
+def test_a_man_on_a_bed_is_covered_in_grey(finder: PeopleFinder, data_dir: Path) -> None:
+    frame, man = labelled(data_dir, "clips/lying_on_bed.mp4", 52)
+    found = found_in(finder, np.dstack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)] * 3))
+    assert found[man].mean() > 0.85
+    assert found[~man].mean() < 0.12
+
+
 def test_hands_are_found_and_the_table_stays(finder: PeopleFinder, data_dir: Path) -> None:
     frame, hands = labelled(data_dir, "clips/hands_closeup.mp4", 104)
     found = found_in(finder, frame)

@@ -13,7 +13,7 @@ from motionveil.analysis.gaps import carried
 from motionveil.analysis.merging import separated
 from motionveil.analysis.refinement import Summary, keyed, numbered, resolve, summarise
 from motionveil.analysis.tracking import Tracker, best_pairs
-from motionveil.analysis.tuning import Tuning
+from motionveil.analysis.tuning import INDISTINCT, Tuning
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
 
 from .test_close_ups import TORSO
@@ -144,3 +144,11 @@ def test_pieces_are_joined_if_they_look_alike_where_they_meet(pause: int, hues: 
     summaries = dict[int, Summary]()
     list(summarise(tracked([*first, *[()] * pause, *second], Tuning()), summaries, Tuning()))
     assert len({each.number for each in resolve(summaries, Tuning()).values()}) == count
+
+
+def test_an_indistinct_part_of_somebody_does_not_end_the_cover_of_the_rest() -> None:
+    part, summaries = replace(person(40, 0), cells=np.ones((40, 30), np.uint8), score=INDISTINCT), dict[int, Summary]()
+    keyframes = [*summarise(tracked([(person(40, 0),), (part,), (part,)], Tuning()), summaries, Tuning())]
+    for backwards in (False, True):
+        keyframes = [*carried(keyframes, summaries, Tuning(), backwards=backwards)][::-1]
+    assert [(each.box, each.score) for each in keyframes[-1].detections] == [(person(40, 0).box, INDISTINCT)]

@@ -12,7 +12,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Picture, UInt8Array
 
-_WHITES, _GAINS = (42, 70, 100), (3.5, 2.1, 1.0)  # by the 95th percentile of a frame; more gain would raise only noise
+_WHITES, _GAINS = (48, 80, 120), (3.5, 2.1, 1.0)  # by the 99th percentile of a frame; more gain would raise only noise
 _ROOM = 9  # pixels of the thumbnail over which the gain falls off
 _DOUBLING = 4.0  # seconds in which the gain may double in steady light
 
@@ -24,7 +24,7 @@ def gain_of(frame: Picture) -> float:
 
 def _measured(frame: Picture) -> tuple[float, float]:
     """The result of `gain_of`, and the median level."""
-    median, white = np.percentile(_levels(frame)[::2, ::2], (50, 95)).tolist()
+    median, white = np.percentile(_levels(frame)[::2, ::2], (50, 99)).tolist()
     return float(np.interp(white, _WHITES, _GAINS)), max(1.0, median)
 
 

@@ -25,7 +25,7 @@ from ..scene.scene import (
     whole,
 )
 from .refinement import Summary, centre_of, gap_at
-from .tuning import INSTANT, Tuning
+from .tuning import INDISTINCT, INSTANT, Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
 
@@ -70,10 +70,10 @@ def _with_missing(
     for keyframe in keyframes:
         later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
         found = [each for each in keyframe.detections if not each.is_assumed]
-        if later.is_fading and later.flows is not None:  # networks see only parts of those who fade
-            found = [
-                united(each, missing[each.track].place.as_fringe()) if each.track in missing else each for each in found
-            ]
+        for index, each in enumerate(found if later.flows is not None else ()):
+            if each.track in missing and (later.is_fading or each.score <= INDISTINCT):  # only a part is seen then
+                both = united(each, missing[each.track].place.as_fringe())
+                found[index] = both if later.is_fading else replace(both, score=each.score)
         missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
         assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
         flow = flow_across(later, backwards=backwards) if missing else None

@@ -32,7 +32,7 @@ from ..scene.scene import (
     whole,
 )
 from .opinion import PATCHES, STALE, Opinion
-from .tuning import CERTAIN
+from .tuning import CERTAIN, INDISTINCT
 
 _QUICK_PATCHES = 220  # of a look of DINOv2 at a place in doubt, at most
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
@@ -49,6 +49,7 @@ _OWNED = 0.03  # least share of a cell for its owner
 _SPAN = (2.5, 5.0)  # their lengths in patches from which that weight rises, and at which it is reached
 _TURNED = 0.25  # share of the people in a frame that must be turned, for the segmenter to look at all of it turned
 _CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segmenter misses
+_LIKELY = 0.65  # the same, for a large shape to be covered
 _MISSED = 4  # patches of such a person in the frames before and after, from which DINOv2 looks again
 _FAINT = 0.3  # bound from which a cell beside somebody uncertain is covered
 _APART = 0.3  # half the distance from which pieces are apart, relative to the root of their area
@@ -123,7 +124,8 @@ class PeopleFinder:
                 looked = np.vstack([looked, np.array(box, np.float32)])
                 people, opinion = self._close_look(frame, box, opinion, may_ask=is_thorough)
                 found = _merged(found, people)
-        found = [_with_room(each, opinion) for each in _merged(found, [each for each in small if each.score >= _SURE])]
+        found = _merged(found, [each for each in small if each.score >= _SURE])
+        found = [_with_room(each, opinion) for each in (*found, *_indistinct(found, opinion, self.thresholds))]
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
@@ -359,6 +361,18 @@ def _with_unclaimed(
             else:
                 people.append(new)
     return people
+
+
+def _indistinct(found: Sequence[Detection], opinion: Opinion, thresholds: tuple[float, float]) -> Iterator[Detection]:
+    """Yield large shapes apart from everybody that DINOv2 tends to take for people, such as those on a bed in grey."""
+    free = ~union(found, opinion.grid)
+    if not (is_likely := free & (opinion.alone >= _LIKELY)).any():
+        return
+    pieces = imaging.components(opinion.person >= thresholds[0])
+    for piece in (pieces == number for number in np.unique(pieces[is_likely]) if number):
+        if piece.mean() > _MISSED / PATCHES and free[piece].mean() > 0.9:
+            cells = np.where(opinion.person >= thresholds[1], opinion.parts, np.uint8(FRINGE))
+            yield from filter(None, [cropped(cells * (piece & free), whole(opinion.grid), INDISTINCT)])
 
 
 def _with_room(person: Detection, opinion: Opinion) -> Detection:
