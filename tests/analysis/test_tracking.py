@@ -152,3 +152,4 @@ def test_an_indistinct_part_of_somebody_does_not_end_the_cover_of_the_rest() -> 
     for backwards in (False, True):
         keyframes = [*carried(keyframes, summaries, Tuning(), backwards=backwards)][::-1]
     assert [(each.box, each.score) for each in keyframes[-1].detections] == [(person(40, 0).box, INDISTINCT)]
+    assert (keyframes[-1].detections[0].cells == HEAD[0]).all()

@@ -70,10 +70,7 @@ def _with_missing(
     for keyframe in keyframes:
         later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
         found = [each for each in keyframe.detections if not each.is_assumed]
-        for index, each in enumerate(found if later.flows is not None else ()):
-            if each.track in missing and (later.is_fading or each.score <= INDISTINCT):  # only a part is seen then
-                both = united(each, missing[each.track].place.as_fringe())
-                found[index] = both if later.is_fading else replace(both, score=each.score)
+        found = [_with_rest(each, missing.get(each.track), later, tuning) for each in found]
         missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
         assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
         flow = flow_across(later, backwards=backwards) if missing else None
@@ -88,6 +85,19 @@ def _with_missing(
         missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
         before = keyframe
         yield replace(keyframe, detections=(*found, *assumed.values()))
+
+
+def _with_rest(person: Detection, last: _Missing | None, later: Keyframe, tuning: Tuning) -> Detection:
+    """Add their last place to somebody who fades or is indistinct: networks see only a part of them."""
+    if last is None or later.flows is None or not (later.is_fading or person.score <= INDISTINCT):
+        return person
+    place, both = last.place, united(person, last.place.as_fringe())
+    if person.score > INDISTINCT:
+        return both
+    # Whoever has not moved keeps their parts, so that their head stays hidden.
+    unchanged = last.unchanged & ~changed_in(place, later) & place.silhouette
+    is_still = unchanged.sum() >= (1 - tuning.sliver) * place.silhouette.sum()
+    return replace(both, cells=united(place, person).cells if is_still else both.cells, score=person.score)
 
 
 def _followed(
