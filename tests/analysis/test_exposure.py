@@ -29,10 +29,12 @@ def test_somebody_in_a_spotlight_is_not_washed_out() -> None:
     assert result[:30].mean() > 3 * frame[:30].mean()
 
 
-def test_the_gain_follows_the_light_but_not_a_bright_shirt() -> None:
+@pytest.mark.parametrize("bars", [0, 200])
+def test_the_gain_follows_the_light_but_not_a_bright_shirt(bars: int) -> None:
     frames = film(5) // 5
     frames[1, 30:100, 100:140], frames[2], frames[3] = 255, room(), 0
     frames[4] = room()
+    frames = np.pad(frames, ((0, 0), (0, 0), (bars, bars), (0, 0)))
     gains = [gain for _, each in well_exposed(clips_of(frames)) for gain in each]
     assert gains == pytest.approx([3.5, 3.5, 1, 3.5, 1], rel=0.05)
 

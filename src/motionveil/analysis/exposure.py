@@ -13,6 +13,7 @@ from .. import imaging
 from .._core.types import Clip, Picture, UInt8Array
 
 _WHITES, _GAINS = (48, 80, 120), (3.5, 2.1, 1.0)  # by the 99th percentile of a frame; more gain would raise only noise
+_BLACK = 2  # the highest level in the bars around a picture
 _ROOM = 9  # pixels of the thumbnail over which the gain falls off
 _DOUBLING = 4.0  # seconds in which the gain may double in steady light
 
@@ -23,9 +24,11 @@ def gain_of(frame: Picture) -> float:
 
 
 def _measured(frame: Picture) -> tuple[float, float]:
-    """The result of `gain_of`, and the median level."""
-    median, white = np.percentile(_levels(frame)[::2, ::2], (50, 99)).tolist()
-    return float(np.interp(white, _WHITES, _GAINS)), max(1.0, median)
+    """The result of `gain_of`, and the median level between black bars."""
+    levels = _levels(frame)[::2, ::2]
+    picture = levels[levels.max(1) > _BLACK][:, levels.max(0) > _BLACK]
+    median = float(np.median(picture)) if picture.size else 0
+    return float(np.interp(np.percentile(levels, 99), _WHITES, _GAINS)), max(1.0, median)
 
 
 def brightened(frame: Picture, gain: float) -> UInt8Array:
