@@ -9,6 +9,7 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 * With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands (install mediapipe 0.10)
   finds again in the result, within a fifth of the hand's size of where it finds them in the original.
 
+``--degrade`` first makes the clips dim, or grey, flat and noisy. Use another output folder for each kind.
 Scenes and results that are in the output folder already are used again.
 """
 
@@ -23,6 +24,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import av
 import cv2
 import numpy as np
 
@@ -81,6 +83,24 @@ def frames_at(video: Path, indices: Collection[int]) -> dict[int, UInt8Array]:
         if capture.grab() and index in indices:
             frames[index] = np.ascontiguousarray(capture.retrieve()[1][..., ::-1], np.uint8)
     return frames
+
+
+def degraded(clip: Path, kind: str, folder: Path) -> Path:
+    """A copy of a clip in a folder, as a poor camera would have filmed it. kind: "dim" or "grey"."""
+    if (copy := folder / f"{clip.stem}.mp4").exists():
+        return copy
+    folder.mkdir(parents=True, exist_ok=True)
+    capture, random = cv2.VideoCapture(str(clip)), np.random.default_rng(0)
+    rate = Fraction(capture.get(cv2.CAP_PROP_FPS)).limit_denominator(1001)
+    with av.open(copy.with_suffix(".part"), "w", format="mp4") as output:
+        stream = output.add_stream("h264", rate, {"crf": "21", "preset": "veryfast"})
+        stream.height, stream.width = frames_at(clip, [0])[0].shape[:2]
+        while (frame := capture.read()[1]) is not None:
+            noise, grey = random.standard_normal(frame.shape[:2], np.float32), cv2.cvtColor(frame, cv2.COLOR_BGR2GRAY)
+            pixels = 0.22 * frame + noise[..., None] if kind == "dim" else np.dstack([0.45 * grey + 70 + 3 * noise] * 3)
+            output.mux(stream.encode(av.VideoFrame.from_ndarray(np.rint(pixels.clip(0)).astype(np.uint8), "bgr24")))
+        output.mux(stream.encode())
+    return copy.with_suffix(".part").rename(copy)
 
 
 def load_detector(name: str) -> Callable[[UInt8Array], Boxes]:
@@ -195,10 +215,12 @@ def main() -> None:
     parser.add_argument("--detector", nargs="?", const="facebook/detr-resnet-50")
     parser.add_argument("--cover-only", action="store_true", help="do not render; count the exposed people only")
     parser.add_argument("--fingers", action="store_true")
+    parser.add_argument("--degrade", choices=("dim", "grey"))
     options, networks, total = parser.parse_args(), motionveil.Networks(), Counter[str]()
     detect = options.detector and load_detector(options.detector)
     signs = sorted((options.data / "clips" / "asl").glob("*.mkv"))
-    for clip in signs if options.fingers else clips_in(options.data, options.clips):
+    for original in signs if options.fingers else clips_in(options.data, options.clips):
+        clip = degraded(original, options.degrade, options.output / options.degrade) if options.degrade else original
         counts = (
             judge_fingers(clip, options, networks) if options.fingers else judge_clip(clip, options, networks, detect)
         )
