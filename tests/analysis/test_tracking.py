@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import permutations
+from typing import Any
 
 import numpy as np
 import pytest
@@ -153,3 +154,36 @@ def test_an_indistinct_part_of_somebody_does_not_end_the_cover_of_the_rest() -> 
         keyframes = [*carried(keyframes, summaries, Tuning(), backwards=backwards)][::-1]
     assert [(each.box, each.score) for each in keyframes[-1].detections] == [(person(40, 0).box, INDISTINCT)]
     assert (keyframes[-1].detections[0].cells == HEAD[0]).all()
+
+
+def after_indistinct(first: Detection, parts: Sequence[Detection], **fields: Any) -> Detection:
+    """Somebody who becomes indistinct, in the last keyframe. fields: of all keyframes but the first."""
+    people = [replace(each, track=1) for each in (first, *(replace(each, score=INDISTINCT) for each in parts))]
+    start, *others = tracked([()] * len(people), Tuning())
+    frames = zip([start, *(replace(each, **fields) for each in others)], people, strict=True)
+    return [*carried((replace(frame, detections=(each,)) for frame, each in frames), {}, Tuning())][-1].detections[0]
+
+
+def test_somebody_indistinct_keeps_their_head_when_their_legs_move() -> None:
+    cells, changed = np.full((80, 30), TORSO, np.uint8), np.zeros((120, 120), bool)
+    cells[:10], changed[40:] = HEAD[0], True
+    last = after_indistinct(Detection(40, 20, cells, 0.9), [Detection(40, 60, cells[40:], 0)] * 2, changed=changed)
+    assert last.cells[[5, 20, 60], 0].tolist() == [HEAD[0], FRINGE, TORSO]
+
+
+def test_a_head_is_found_on_somebody_indistinct() -> None:
+    headless = Detection(40, 20, np.full((80, 30), TORSO, np.uint8), 0.9)
+    assert (after_indistinct(headless, [person(40, 0)]).cells == HEAD[0]).all()
+
+
+def test_the_cover_of_somebody_indistinct_follows_a_pan() -> None:
+    flows = np.broadcast_to(np.array([-2, 0], np.float32), (1, 24, 24, 2))
+    parts = [Detection(left, 20, np.ones((40, 30), np.uint8), 0) for left in (50, 60)]
+    last = after_indistinct(person(40, 0), parts, flows=flows)
+    assert last.box == person(60, 0).box
+    assert last.cells.all()
+
+
+def test_somebody_indistinct_leaves_no_endless_trail() -> None:
+    first, *parts = (Detection(left, 20, np.ones((10, 10), np.uint8), 0.9) for left in range(0, 101, 5))
+    assert after_indistinct(first, parts, changed=np.ones((120, 120), bool)).left >= 80

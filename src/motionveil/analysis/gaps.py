@@ -9,7 +9,7 @@ from enum import IntEnum
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask
-from ..scene.motion import flow_across, is_small, shift_of, step_between
+from ..scene.motion import flow_across, grown, is_small, shift_of, step_between
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -70,7 +70,7 @@ def _with_missing(
     for keyframe in keyframes:
         later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
         found = [each for each in keyframe.detections if not each.is_assumed]
-        found = [_with_rest(each, missing.get(each.track), later, tuning) for each in found]
+        found = [_with_rest(each, missing.get(each.track), later, tuning, backwards=backwards) for each in found]
         missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
         assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
         flow = flow_across(later, backwards=backwards) if missing else None
@@ -87,17 +87,26 @@ def _with_missing(
         yield replace(keyframe, detections=(*found, *assumed.values()))
 
 
-def _with_rest(person: Detection, last: _Missing | None, later: Keyframe, tuning: Tuning) -> Detection:
+def _with_rest(
+    person: Detection, last: _Missing | None, later: Keyframe, tuning: Tuning, *, backwards: bool
+) -> Detection:
     """Add their last place to somebody who fades or is indistinct: networks see only a part of them."""
-    if last is None or later.flows is None or not (later.is_fading or person.score <= INDISTINCT):
+    if last is None or later.flows is None:
         return person
-    place, both = last.place, united(person, last.place.as_fringe())
     if person.score > INDISTINCT:
-        return both
-    # Whoever has not moved keeps their parts, so that their head stays hidden.
-    unchanged = last.unchanged & ~changed_in(place, later) & place.silhouette
-    is_still = unchanged.sum() >= (1 - tuning.sliver) * place.silhouette.sum()
-    return replace(both, cells=united(place, person).cells if is_still else both.cells, score=person.score)
+        return united(person, last.place.as_fringe()) if later.is_fading else person
+    flow, reach = flow_across(later, backwards=backwards), grown(person.box, 2 * max(person.cells.shape), later.grid)
+    if flow is None or reach is None:
+        return person
+    place = last.place.shifted(*shift_of(last.place, flow, later.grid))
+    cells, is_head = place.cells.copy(), has_values(place.cells, HEAD)
+    # A head or a body that has not moved keeps its parts, so that these stay hidden.
+    for part in (is_head, place.silhouette & ~is_head):
+        if (part & (changed_in(place, later) | ~last.unchanged)).sum() > tuning.sliver * part.sum():
+            cells[part] = FRINGE
+    own, both = person.within(reach), united(replace(place, cells=cells), person).within(reach)
+    rest = cropped(np.where(has_values(own, HEAD), own, both), reach, 0) or person
+    return replace(person, left=rest.left, top=rest.top, cells=rest.cells)
 
 
 def _followed(
