@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
 
 import numpy as np
 import onnx
@@ -12,7 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ..encoder.data import ATTRIBUTES, DOUBTFUL, IGNORE, MEMBERS, PERSON
-from ..encoder.graph import GraphWriter
+from ..encoder.graph import GraphWriter, written_weights
 from .trunk import CHANNELS
 from .views import CELLS
 
@@ -39,6 +40,10 @@ class Head(nn.Module):
         x = x + functional.relu(self.context(x))
         return functional.pixel_shuffle(self.cells(x), CELLS), self.up(x)
 
+    def start_from(self, path: Path) -> None:
+        """Take all weights from the result of `graph`."""
+        load_layers(self.children(), path)
+
     def graph(self, names: Sequence[str]) -> onnx.ModelProto:
         """The head with the trunk's outputs of these names as inputs. Its outputs have their channels last."""
         writer = GraphWriter()
@@ -52,6 +57,12 @@ class Head(nn.Module):
         """See `loss_of`."""
         cells, up = self(tokens)
         return loss_of(cells, up, labels, angles)
+
+
+def load_layers(layers: Iterable[nn.Module], path: Path) -> None:
+    """Set convolutions to the first ones in the graph of a head."""
+    for layer, (weight, bias) in zip(layers, written_weights(path), strict=False):
+        layer.load_state_dict({"weight": weight, "bias": bias})
 
 
 def normalised(writer: GraphWriter, x: str, channels: int) -> str:

@@ -9,8 +9,8 @@ import numpy as np
 from torch import Tensor, nn
 from torch.nn import functional
 
-from ..encoder.graph import GraphWriter, written_weights
-from .head import joined_tokens, normalised
+from ..encoder.graph import GraphWriter
+from .head import joined_tokens, load_layers, normalised
 from .trunk import CHANNELS
 
 WIDTH, FINE_WIDTH, _KEYS = 160, 48, 48
@@ -77,9 +77,7 @@ class Outliner(nn.Module):
     def start_from(self, path: Path) -> None:
         """Take the weights of these layers from the graph of a head."""
         inner = (block.get_submodule(name) for block in self.blocks for name in ("near", "mix", "key", "value"))
-        layers = [self.reduce, *inner, self.enlarge, self.refine, self.person]
-        for layer, (weight, bias) in zip(layers, written_weights(path), strict=False):
-            layer.load_state_dict({"weight": weight, "bias": bias})
+        load_layers([self.reduce, *inner, self.enlarge, self.refine, self.person], path)
 
 
 def shuffled(writer: GraphWriter, x: str, convolution: nn.Conv2d, factor: int) -> str:

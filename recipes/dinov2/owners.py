@@ -19,7 +19,7 @@ from motionveil.networks.dinov2 import PATCH
 
 from ..encoder.data import HEAD, IGNORE, PERSON, Photo, UInt8Array, is_person, read_labels
 from ..encoder.silhouettes import load_segmenter
-from .views import View, degraded, on_cells
+from .views import View, degraded, on_cells, streaked
 
 ANYBODY = 254  # the label of a person who is not told from others
 _SIDE, _MOST, _SURE = 512, 8, 0.85  # pixels of SAM's input; people per photograph, and their least score
@@ -148,9 +148,7 @@ def _pasted(
 
 def _finished(image: np.ndarray, who: np.ndarray, random: np.random.Generator) -> View:
     if random.random() < 0.2:
-        streak, step = np.zeros((15, 15), np.float32), random.integers(-6, 7, 2)
-        cv2.line(streak, (7 - step).tolist(), (7 + step).tolist(), 1)
-        image = cv2.filter2D(image, -1, streak / streak.sum())
+        image = streaked(image, random.integers(-6, 7, 2))
     return View(degraded(image, random), on_cells(who), 0.0)
 
 

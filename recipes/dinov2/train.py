@@ -21,6 +21,7 @@ from motionveil.networks.dinov2 import CLUTTER_PATH, HEAD_PATH, OWNERS_PATH, OWN
 from motionveil.networks.engine import FileSource, load_network
 
 from ..encoder.data import IGNORE, PERSON, Photo, load_photos
+from .adverse import mixed_views
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
 from .head import Head
@@ -36,7 +37,7 @@ _VIEWS = {
 }
 """The number of views of each kind per photograph, by its domain."""
 _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
-_BATCH, _ROOMS = 16, 2000
+_BATCH, _ROOMS, _MIXED = 16, 2000, 14_000
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -92,6 +93,23 @@ def train(head: Head | OwnersHead | ClutterHead, items: Sequence[Sample], epochs
         optimiser.zero_grad()
 
 
+def train_people(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
+    """Write `Head`."""
+    torch.manual_seed(0)
+    samples = [*cache_views(people_views(photos, empty), PEOPLE_TOKENS, cache / "people")]
+    train(head := Head(len(PEOPLE_TOKENS)), samples, 3)
+    onnx.save(head.graph(PEOPLE_TOKENS), HEAD_PATH)
+
+
+def fine_tune_people(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
+    """Go on training `Head`, with people who are hard to see. photos: see `with_outlines`."""
+    views = mixed_views(photos, empty, [*cut_outs(empty[::3], cache / "things")], range(_MIXED))
+    torch.manual_seed(0)
+    (head := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
+    train(head, [*cache_views(views, PEOPLE_TOKENS, cache / "adverse")], 3, 7e-4)
+    onnx.save(head.graph(PEOPLE_TOKENS), HEAD_PATH)
+
+
 def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Sequence[Sample], cache: Path) -> None:
     """Write `ClutterHead`, starting from `OwnersHead`. photos: see `with_outlines`. close_ups: those of that head."""
     things = [*cut_outs(empty, cache / "things")]
@@ -112,20 +130,20 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 26 GB")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 34 GB")
     parser.add_argument("--only", choices=("people", "owners", "clutter"), help="train only this head")
     arguments = parser.parse_args()
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
     photos = load_photos(arguments.data, "train")
     empty = [photo for photo in photos if photo.domain == "empty"]
+    outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
+    by_name = {each.name: with_outlines(each) for each in outlined}
+    corrected = [by_name.get(each.name, each) for each in photos]
     if arguments.only in (None, "people"):
-        torch.manual_seed(0)
-        samples = [*cache_views(people_views(photos, empty), PEOPLE_TOKENS, arguments.out / "people")]
-        train(people := Head(len(PEOPLE_TOKENS)), samples, 3)
-        onnx.save(people.graph(PEOPLE_TOKENS), HEAD_PATH)
+        train_people(photos, empty, arguments.out)
+        fine_tune_people(corrected, empty, arguments.out)
     if arguments.only == "people":
         return
-    outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
     views = chain(owners_views(outlined, empty), things_views(outlined, empty))
     close_ups = [*cache_views(views, OWNERS_TOKENS, arguments.out / "owners")]
     if arguments.only != "clutter":
@@ -133,8 +151,7 @@ def main() -> None:
         train(owners := OwnersHead(len(OWNERS_TOKENS)), close_ups, 5)
         onnx.save(owners.graph(OWNERS_TOKENS), OWNERS_PATH)
     if arguments.only != "owners":
-        corrected = {each.name: with_outlines(each) for each in outlined}
-        train_clutter([corrected.get(each.name, each) for each in photos], empty, close_ups, arguments.out)
+        train_clutter(corrected, empty, close_ups, arguments.out)
 
 
 if __name__ == "__main__":

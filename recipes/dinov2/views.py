@@ -64,9 +64,8 @@ def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generat
     alpha = is_person(labels).astype(np.float32)[..., None]
     light = random.uniform(0, 0.5)
     figure = (1 - light) * image * random.uniform(0.5, 1) + light * (room * alpha).sum((0, 1)) / (alpha.sum() + 1)
-    streak, step = np.zeros((15, 15), np.float32), random.integers(-6, 7, 2) * (random.random() < 0.7)
-    cv2.line(streak, (7 - step).tolist(), (7 + step).tolist(), 1)
-    layer = cv2.filter2D(np.dstack([figure * alpha, alpha]).astype(np.float32), -1, streak / streak.sum())
+    step = random.integers(-6, 7, 2) * (random.random() < 0.7)
+    layer = streaked(np.dstack([figure * alpha, alpha]).astype(np.float32), step)
     image = coarse((room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5))
     labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
     return View(degraded(image, random), on_cells(labels), float(angle))
@@ -92,6 +91,12 @@ def close_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator
 def on_cells(labels: np.ndarray) -> np.ndarray:
     size = labels.shape[1] // PATCH * CELLS, labels.shape[0] // PATCH * CELLS
     return cv2.resize(labels, size, interpolation=cv2.INTER_NEAREST_EXACT)
+
+
+def streaked(image: np.ndarray, step: np.ndarray) -> np.ndarray:
+    """An image blurred by a motion of up to 7 pixels (x, y) either way."""
+    streak = cv2.line(np.zeros((15, 15), np.float32), (7 - step).tolist(), (7 + step).tolist(), 1)
+    return cv2.filter2D(image, -1, streak / streak.sum())
 
 
 def coarse(image: np.ndarray, factor: float) -> np.ndarray:

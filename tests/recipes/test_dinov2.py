@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 
@@ -12,10 +13,12 @@ from motionveil.networks.engine import FileSource, load_network
 torch = pytest.importorskip("torch")
 pytest.importorskip("onnx")
 
+from recipes.dinov2.adverse import mixed_views  # noqa: E402
 from recipes.dinov2.clutter_head import ClutterHead  # noqa: E402
 from recipes.dinov2.head import Head  # noqa: E402
 from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
+from recipes.encoder.data import PERSON, Photo  # noqa: E402
 
 
 @pytest.mark.parametrize("kind", [Head, OwnersHead, ClutterHead])
@@ -38,3 +41,24 @@ def test_a_head_starts_with_the_outlines_of_another(tmp_path: Path) -> None:
     (tmp_path / "head.onnx").write_bytes(first.graph(["tokens"]).SerializeToString())
     second.start_from(tmp_path / "head.onnx")
     assert torch.allclose(first(tokens)[0], second(tokens)[0][:, :1], atol=2e-3)
+
+
+def test_fine_tuning_starts_from_the_written_head(tmp_path: Path) -> None:
+    first, second, tokens = Head(1).eval(), Head(1).eval(), torch.randn(1, 384, 3, 3)
+    (tmp_path / "head.onnx").write_bytes(first.graph(["tokens"]).SerializeToString())
+    second.start_from(tmp_path / "head.onnx")
+    for one, two in zip(first(tokens), second(tokens), strict=True):
+        assert torch.allclose(one, two, atol=2e-3)
+
+
+def test_labels_lie_on_the_people_in_mixed_views() -> None:
+    who = np.pad(np.ones((160, 60), np.uint8), ((40, 40), (130, 130)))
+    image, boxes = np.dstack([30 + 220 * who] * 3), np.array([[1, 130, 40, 190, 200]], np.float32)
+    photos = [Photo("imagenet", each, (image,), who * PERSON, 160, (), boxes, who) for each in ("wild", "street")]
+    room, contrasts = Photo("nyu", "empty", (np.full_like(image, 30),), 0 * who, 160), []
+    for view in mixed_views(photos, [room], [np.full((9, 9, 4), 30, np.uint8)], range(60)):
+        cells = cv2.resize(view.image, view.labels.shape[::-1], interpolation=cv2.INTER_AREA)
+        if 0.02 < (view.labels == PERSON).mean() < 0.5:
+            contrasts.append(np.percentile(cells[view.labels == PERSON], 20) - np.median(cells[view.labels == 0]))
+    assert len(contrasts) > 20
+    assert np.percentile(contrasts, 10) > 10

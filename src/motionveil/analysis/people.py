@@ -155,7 +155,16 @@ class PeopleFinder:
         for turn in sorted({0, *np.flatnonzero(shares >= _TURNED).tolist()}, key=lambda turn: -shares[turn]):
             found = _merged(found, _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds))
             seen |= imaging.resize_map(segment(turn).person, opinion.grid) >= self.thresholds[1]
-        return _with_unclaimed(found, opinion, patches, self.thresholds), seen
+        found = _with_unclaimed(found, opinion, patches, self.thresholds)
+        return [self._with_head(each, segment, opinion) if _lies(each, opinion.grid) else each for each in found], seen
+
+    def _with_head(self, person: Detection, segment: Callable[[int], Segmentation], opinion: Opinion) -> Detection:
+        """Label the head of somebody who lies, in the turned frame. Outlines there take in what they lie on."""
+        turn = 1 if opinion.up[slices(person.box)][..., 0].sum() > 0 else 3
+        for each in _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds):
+            cells = each.within(person.box) * (person.cells > 0)
+            person = replace(person, cells=np.where(has_values(cells, HEAD), cells, person.cells))
+        return person
 
     def _reconsidered(
         self, frame: UInt8Array, boxes: Float32Array, found: Sequence[Detection], opinion: Opinion
@@ -393,6 +402,12 @@ def _extended(person: Detection, more: Detection) -> Detection:
 
 def _has_head(person: Detection) -> bool:
     return bool(has_values(person.cells, HEAD).sum() > 0.05 * person.silhouette.sum())
+
+
+def _lies(person: Detection, grid: tuple[int, int]) -> bool:
+    """Whether somebody in full view is wider than tall, and shows no head."""
+    (height, width), is_inside = person.cells.shape, min(*person.box[:2], *np.subtract(grid[::-1], person.box[2:])) > 0
+    return bool(is_inside and width > height and not _is_small(person.box, grid) and not _has_head(person))
 
 
 def _is_taken(box: Box, found: Sequence[Detection]) -> bool:
