@@ -5,6 +5,7 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 
 * People exposed: less than 90 % of their mask is covered.
 * Scene changed: pixels that differ by more than 20 levels, and lie more than 3 % of the short side away from people.
+* Flicker: pixels that jump from one frame to the next, although optical flow explains the original there.
 * With ``--detector``: people and objects that DETR finds again in the result, and people that it finds there alone.
 * With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands (install mediapipe 0.10)
   finds again in the result, within a fifth of the hand's size of where it finds them in the original.
@@ -21,6 +22,7 @@ import zlib
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from fractions import Fraction
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -31,12 +33,15 @@ import numpy as np
 import motionveil
 from motionveil._core.types import UInt8Array
 from motionveil.fillers.baselines import SolidColour
+from motionveil.imaging import differs, dilate, resize_image
 from motionveil.networks.boxes import box_iou
 from motionveil.pipeline.methods import Wanted, build_obfuscator
+from motionveil.scene.motion import warped
 
 NEAR, VISIBLE, SURE, DOUBTFUL = 0.03, 20, 0.85, 0.4
 WORN = ("backpack", "handbag", "tie")  # these identify people, and should go
 Boxes = list[dict[str, Any]]  # label, score and box of each
+Video = Iterator[UInt8Array]
 
 
 class Reference(NamedTuple):
@@ -83,6 +88,30 @@ def frames_at(video: Path, indices: Collection[int]) -> dict[int, UInt8Array]:
         if capture.grab() and index in indices:
             frames[index] = np.ascontiguousarray(capture.retrieve()[1][..., ::-1], np.uint8)
     return frames
+
+
+def flicker_of(original: Video, result: Video) -> float:
+    """The mean share of a frame that jumps by more than 24 levels in a result, and by 12 at most in its original."""
+    estimator, shares = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST), []
+    estimator.setFinestScale(1)
+    for before, now in pairwise(zip(original, result, strict=False)):
+        one, two = (cv2.cvtColor(each[0], cv2.COLOR_BGR2GRAY) for each in (now, before))
+        flow = np.asarray(estimator.calc(one, two, np.empty(0)), np.float32)
+        true, shown = (
+            [differs(new, warped(old, flow), level).any(2), differs(new, old, level).any(2)]
+            for new, old, level in zip(now, before, (12, 24), strict=True)
+        )
+        is_cut = (jumps := np.all(true, 0)).mean() > 0.15
+        shares.append(0.0 if is_cut else (np.all(shown, 0) & ~dilate(jumps, 1.5)).mean())
+    return float(np.mean(shares))
+
+
+def small_frames(video: Path) -> Video:
+    """The frames (h, w, 3) BGR of a video, with a short side of 180 pixels."""
+    capture = cv2.VideoCapture(str(video))
+    while (frame := capture.read()[1]) is not None:
+        scale = 180 / min(frame.shape[:2])
+        yield resize_image(np.asarray(frame, np.uint8), (round(scale * len(frame)), round(scale * frame.shape[1])))
 
 
 def degraded(clip: Path, kind: str, folder: Path) -> Path:
@@ -170,6 +199,7 @@ def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Net
             return counts
         if not result.exists():
             motionveil.obfuscate_video(clip, result, scene=scene, seed=seed_of(clip))
+    count(counts, "flicker", flicker_of(small_frames(clip), small_frames(result)))
     originals, results = frames_at(clip, references), frames_at(result, references)
     for index, reference in references.items():
         changed = cv2.absdiff(cv2.blur(originals[index], (3, 3)), cv2.blur(results[index], (3, 3))).max(2) > VISIBLE
@@ -203,7 +233,7 @@ def judge_fingers(clip: Path, options: argparse.Namespace, networks: motionveil.
 
 def line(name: str, counts: Counter[str]) -> str:
     names = [key[3:] for key in sorted(counts) if key.startswith("of ")]
-    shares = (f"{key} {100 * counts[key] / counts['of ' + key]:.1f} % of {counts['of ' + key]}" for key in names)
+    shares = (f"{key} {100 * counts[key] / counts['of ' + key]:.2f} % of {counts['of ' + key]}" for key in names)
     return f"{name[:21]:22}{'; '.join(shares)}"
 
 

@@ -10,12 +10,15 @@ import numpy as np
 import pytest
 
 from motionveil import Clip
-from motionveil.analysis.ownership import reassigned
+from motionveil.analysis.ownership import reassigned, with_pieces
+from motionveil.analysis.refinement import Summary, keyed, resolve, summarise
+from motionveil.analysis.tuning import Tuning
 from motionveil.networks.dinov2 import OwnerMaps
 from motionveil.rendering.selection import Selection, Where
 from motionveil.scene.scene import FRINGE, Detection, Keyframe, Sighting, Track, union, whole
 
 from .test_close_ups import CHEEK, HAIR, LEG, TORSO
+from .test_smoothing import keyframes_of
 
 GRID = 100, 200
 
@@ -70,3 +73,32 @@ def test_hair_that_passes_to_somebody_who_is_kept_stays_hidden() -> None:
     selection = Selection(Where("hair", keep_people=(2,)), live=live, labels=["hair"])
     (opacity,) = selection.stream([Clip(np.zeros((1, *GRID, 3), np.uint8), 0, (Fraction(0),))])
     assert opacity[0, 50, [120, 170]].tolist() == [1, 0]
+
+
+def with_shoulder(distance: float) -> list[Detection]:
+    """Somebody with a head, and a shape without landmarks beside them whose embedding is at this distance."""
+    host = Detection(9, 9, np.full((90, 95), TORSO, np.uint8), 0.8, track=1, head=np.ones(10, np.float32))
+    return with_pieces(
+        [host, Detection(100, 9, np.full((90, 60), TORSO, np.uint8), 0.8, track=2)], maps_of(distance), GRID
+    )
+
+
+@pytest.mark.parametrize(("distance", "is_theirs"), [(0.5, True), (2, False)])
+def test_a_shoulder_is_drawn_as_its_owners_and_keeps_a_cover_of_its_own(distance: float, is_theirs: bool) -> None:
+    host, piece = with_shoulder(distance)
+    assert host.silhouette_in(whole(GRID))[50, 150] == piece.is_glimpse == is_theirs
+    assert piece.silhouette.sum() == 90 * 60
+
+
+@pytest.mark.parametrize(("count", "number"), [(2, 2), (8, 0)])
+def test_the_whole_track_decides_whether_it_is_a_piece(count: int, number: int) -> None:
+    pairs, summaries = [with_shoulder(0.5 if index < count else 2) for index in range(10)], dict[int, Summary]()
+    keyframes = [
+        replace(each, detections=tuple(pair))
+        for each, pair in zip(keyframes_of([a for a, _ in pairs]), pairs, strict=True)
+    ]
+    keyframes = [replace(each, times=(each.index / 2,)) for each in keyframes]
+    list(summarise(keyframes, summaries, Tuning()))
+    tracks = resolve(summaries, Tuning())
+    assert tracks[2].number == number
+    assert not any(each.detections[1].is_glimpse for each in keyed(keyframes, tracks, Tuning()))

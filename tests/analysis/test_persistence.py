@@ -296,3 +296,10 @@ def test_a_guessed_head_keeps_its_size() -> None:
 
 def test_copies_do_not_confirm_a_guessed_head() -> None:
     assert all(each.head is None for each in decided([replace(bust(30), is_assumed=n != 5) for n in range(10)]))
+
+
+@pytest.mark.parametrize(("found", "kept"), [("||||||/||||||", "|||||||||||||"), ("||||||///////", "||||||///////")])
+def test_a_head_does_not_tilt_for_an_instant(found: str, kept: str) -> None:
+    heads = {"|": Head(70, 60, 12, 0, 1, 0, 0, -1), "/": Head(70, 60, 12, -0.8, 0.6, 0, 0, -1)}
+    people = calmed([replace(person(), head=np.array(heads[each], np.float32)) for each in found])
+    assert "".join("|/"[int(np.array(each.head)[3] < -0.1)] for each in people) == kept

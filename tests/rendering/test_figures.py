@@ -106,3 +106,15 @@ def test_a_guessed_forearm_does_not_end_in_a_stump() -> None:
     keypoints[HANDS[0].start, 1] = 100
     differs = cv2.absdiff(block("hand", keypoints), block("hand")).max((1, 2)) > 12
     assert differs[[85, 140]].tolist() == [True, False]
+
+
+def test_a_real_blink_closes_the_eyes(cases_dir: Path) -> None:
+    with analyse(cases_dir / "36_closeup.mp4", window=Window(end=0.8)) as scene:
+        eyes = {each.index: Head(*np.array(each.detections[0].head)).eyes for each in scene.keyframes()}
+    assert eyes[0] > 0.75
+    assert min(each for index, each in eyes.items() if 8 <= index <= 13) < 0.25
+
+
+def test_each_face_in_a_video_call_gets_a_head(cases_dir: Path) -> None:
+    with analyse(cases_dir / "31_call_grid.mp4", window=Window(end=0.03)) as scene:
+        assert sum(each.head is not None and each.number > 0 for each in next(scene.keyframes()).detections) == 8

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import Silhouette
+from motionveil.rendering.dissolve import Dissolve
 from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.layers import Stroke, limbs
 from motionveil.scene.keypoints import KEYPOINTS, Head
@@ -15,19 +16,23 @@ from motionveil.scene.keypoints import KEYPOINTS, Head
 SIDE = 200
 
 
-def disc(vagueness: float = 0.0) -> Figure:
-    """A white figure with a radius of 40 cells, in the middle."""
+def disc(vagueness: float = 0.0, x: int = 100, grey: int = 255) -> Figure:
+    """A figure with a radius of 40 cells, halfway down."""
     shares = np.ones((80, 80), np.float32)
-    person = Silhouette(1, (60, 60, 140, 140), (SIDE, SIDE), shares, shares.astype(np.uint8), None, None, vagueness)
-    return Figure(person, [limbs([[Stroke([100 + 100j, 101 + 100j], [40, 40])]], (255, 255, 255), 1.0, (48, 192))])
+    person = Silhouette(
+        1, (x - 40, 60, x + 40, 140), (SIDE, SIDE), shares, shares.astype(np.uint8), None, None, vagueness
+    )
+    return Figure(person, [limbs([[Stroke([x + 100j, x + 1 + 100j], [40, 40])]], (grey,) * 3, 1.0, (48, 192))])
 
 
 def film(figures: Sequence[Figure | None], cuts: Sequence[int] = (0,), covered: bool = True) -> np.ndarray:
     """The middle row of each frame, on black, at 25 frames per second."""
-    focus, pictures = Focus(), np.zeros((len(figures), SIDE, SIDE, 3), np.uint8)
+    focus, dissolve, hidden = Focus(), Dissolve(), np.full((SIDE, SIDE), covered)
+    pictures = np.zeros((len(figures), SIDE, SIDE, 3), np.uint8)
     for index, figure in enumerate(figures):
         flow = None if index in cuts else np.zeros((50, 50, 2), np.float32)
-        focus(pictures[index], [figure] if figure else [], np.full((SIDE, SIDE), covered), flow, index / 25)
+        focus(pictures[index], [figure] if figure else [], hidden, flow, index / 25)
+        dissolve(pictures[index], [figure.person] if figure else [], hidden, flow, index / 25)
     return pictures[:, SIDE // 2, :, 0].astype(int)
 
 
@@ -88,7 +93,19 @@ def test_a_figure_that_changes_its_owner_stays_opaque() -> None:
     assert middle.min() >= middle[0] - 2
 
 
-@pytest.mark.parametrize(("left", "is_opaque"), [(0, True), (60, False)])
-def test_who_walks_in_from_the_side_does_not_fade_in(left: int, is_opaque: bool) -> None:
-    person = disc().person._replace(box=(left, 60, left + 80, 140), keypoints=np.ones((len(KEYPOINTS), 4), np.float32))
-    assert (film([None, disc()._replace(person=person)])[1, 100] > 200) == is_opaque
+def test_a_figure_that_changes_its_colour_dissolves() -> None:
+    middle = film([disc()] * 2 + [disc(grey=80)] * 8)[:, 100]
+    assert np.abs(np.diff(middle)).max() < 0.25 * (middle[0] - middle[-1])
+    assert middle[-1] == film([disc(grey=80)])[0, 100]
+
+
+def test_a_fast_figure_leaves_no_trail_although_flow_misses_it() -> None:
+    figures = [disc(x=x) for x in (45, 75, 105, 135)]
+    assert np.array_equal(film(figures), film(figures, cuts=range(4)))
+
+
+def test_what_was_visible_does_not_linger_under_a_new_cover() -> None:
+    dissolve, flow = Dissolve(), np.zeros((50, 50, 2), np.float32)
+    dissolve(np.full((SIDE, SIDE, 3), 255, np.uint8), [], np.zeros((SIDE, SIDE), bool), None, 0.0)
+    dissolve(picture := np.zeros((SIDE, SIDE, 3), np.uint8), [], np.ones((SIDE, SIDE), bool), flow, 0.04)
+    assert not picture.any()

@@ -14,7 +14,7 @@ from .. import imaging
 from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator
-from ..scene.motion import displacements, shift_of, simplified
+from ..scene.motion import displacements, shift_of, simplified, warped
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
@@ -36,7 +36,7 @@ from .keyframes import (
 from .landmarks import Finder, with_colours, with_landmarks
 from .merging import separated
 from .opinion import Opinion
-from .ownership import reassigned
+from .ownership import reassigned, with_pieces
 from .people import PeopleFinder, joined_at_seam
 from .plausibility import has_face
 from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
@@ -128,7 +128,8 @@ class Analyser:
                 backwards = displacements(flows)[0][-1]
                 changed, reference = changes(look.frame.grey, reference, backwards, people, self.tuning)
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
-                yield tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading))
+                missed = imaging.differs(look.frame.grey, warped(last.frame.grey, backwards), self.tuning.changed_level)
+                yield tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading, missed))
                 last = look
 
     def _followed(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:
@@ -227,7 +228,8 @@ class Analyser:
         if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
             people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
         people = finder.with_missed_hands(with_close_ups(people, opinion.refreshed(quick), owners))
-        return [each if has_face(each) else finder.with_profile(each) for each in people]
+        people = [each if has_face(each) else finder.with_profile(each) for each in people]
+        return with_pieces(people, owners, opinion.grid)
 
 
 def refine(scene: Scene, tuning: Tuning) -> None:

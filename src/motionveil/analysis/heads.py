@@ -69,8 +69,8 @@ def head_of_face(face: Float32Array) -> Head:
 
     right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
     lids = (distance(159, 145) / distance(33, 133) + distance(386, 374) / distance(362, 263)) / 2
-    # The steps are coarse, so that the resting shape of eyes and lips is lost.
-    eyes, mouth = np.interp(lids, (0.1, 0.2), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
+    # The network never quite closes the lids. The ranges are narrow, so that the resting shape of a face is lost.
+    eyes, mouth = np.interp(lids, (0.19, 0.28), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
     centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
     ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway
     return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), unit(ahead), eyes, mouth].tolist())

@@ -5,7 +5,7 @@ Nothing is kept that contradicts their silhouette.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import chain, product
@@ -87,8 +87,8 @@ def _with_faces(
 ) -> tuple[list[Detection], dict[int, Head]]:
     """Give each face (468, 3) wholly to one person. Returns the people, and the heads of some by their indices.
 
-    A face that lies in nobody's silhouette is somebody whom the other networks missed. One that may be either of two
-    people's stays both of theirs.
+    A face in nobody's silhouette is somebody whom the other networks missed, and so is one above another in the same
+    silhouette; one below may be printed on a shirt. A face that may be either of two people's stays both of theirs.
     """
     people, outlines = [*people], [hull_of(face, grid) for face in faces]
     shared, affinity = np.zeros((2, len(faces), len(people)))
@@ -108,10 +108,16 @@ def _with_faces(
                 people[column] = person if column == owners[row] or is_rival else _without(person, claimed)
             rim = cropped(claimed * np.uint8(FRINGE), whole(grid), 0.0) or face
             people[owners[row]] = united(united(people[owners[row]], face), rim)
-        elif face is not None and shared[row].sum() < 0.5:
+        elif face is not None and (shared[row].sum() < 0.5 or _is_above(row, faces, owners, shared)):
             owners[row] = len(people)
             people.append(face)
     return people, {column: head_of_face(faces[row]) for row, column in owners.items()}
+
+
+def _is_above(row: int, faces: Sequence[Float32Array], owners: Mapping[int, int], shared: np.ndarray) -> bool:
+    """Whether a face lies wholly above that of the person in whose silhouette it is. See `_with_faces`."""
+    theirs = (faces[other] for other, column in owners.items() if column == shared[row].argmax())
+    return any(faces[row][:, 1].max() < each[:, 1].min() for each in theirs)
 
 
 def hull_of(points: Float32Array, grid: tuple[int, int]) -> Mask:

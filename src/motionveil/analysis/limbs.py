@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -15,9 +14,9 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array
 from ..scene.keypoints import BODY, ELBOW, FAINT, HANDS, HIP, KNEE, reach_of, with_sides_of
-from ..scene.motion import displacements, flow_at
+from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, Detection, Keyframe, cropped, united, whole
-from .context import with_context
+from .context import Step, with_context
 
 _SECONDS, _KEYFRAMES = 0.42, 2  # before and after, at most
 # A vote loses a factor of e for each of these. Flow lags behind a fast limb, so that has only its own vote.
@@ -27,24 +26,9 @@ _WIDTH = 0.36  # of a limb, in upper arms
 _LIMBS = [slice(start + side, stop, 2) for start, stop in ((ELBOW, HIP), (KNEE, BODY.stop)) for side in (0, 1)]
 
 
-class _Step(NamedTuple):
-    """A keyframe with the flow from the one before it, and the flow back; with neither if a shot begins."""
-
-    time: float
-    keyframe: Keyframe
-    flows: tuple[Float32Array, ...]
-
-    @classmethod
-    def of(cls, keyframe: Keyframe) -> _Step:
-        if keyframe.flows is None:
-            return cls(keyframe.time, keyframe, ())
-        to_first, to_last = displacements(keyframe.flows)
-        return cls(keyframe.time, keyframe, (to_last[0], to_first[-1]))
-
-
 def with_calm_limbs(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Yield keyframes whose elbows, wrists, knees and feet are where most votes put them."""
-    for (_, keyframe, _), near in with_context(map(_Step.of, keyframes), _SECONDS):
+    for (_, keyframe, _), near in with_context(map(Step.of, keyframes), _SECONDS):
         index = [each.keyframe for each in near].index(keyframe)
         people = (
             _elected(each, [*_votes(each, near, index)], keyframe.grid) if each.has_joints else each
@@ -53,7 +37,7 @@ def with_calm_limbs(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
         yield replace(keyframe, detections=tuple(people))
 
 
-def _votes(person: Detection, near: Sequence[_Step], index: int) -> Iterator[Float32Array]:
+def _votes(person: Detection, near: Sequence[Step], index: int) -> Iterator[Float32Array]:
     """Yield somebody's joints in the keyframes around an index, moved there: (22, 3), x, y and the log of a weight."""
     own = np.array(person.keypoints)
     for start in range(max(0, index - _KEYFRAMES), min(len(near), index + _KEYFRAMES + 1)):

@@ -12,9 +12,11 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array, Mask
 from ..networks.dinov2 import OwnerMaps
-from ..scene.scene import FRINGE, Detection, cropped, united, whole
+from ..scene.scene import FRINGE, Detection, cropped, shared_cells, united, whole
 
 _MODE, _PRIOR = 0.4, 0.3  # squared distances of embeddings: the width of a mode, and the weight of the segmenter
+_SAME = 0.5  # squared distance of the modes of two pieces of one person
+_PIECE = 0.4  # highest score of such a piece: too low to be divided from its owner again
 _LEAST = 0.009  # share of the frame from which DINOv2 can judge somebody
 _FACE = 1.4  # radii of a head within which its face lies
 
@@ -45,14 +47,37 @@ def reassigned(
     return [changed.get(each, each) for each in people]
 
 
+def with_pieces(people: Sequence[Detection], maps: OwnerMaps, grid: tuple[int, int]) -> list[Detection]:
+    """Draw a piece without landmarks, such as a shoulder, as part of the one beside it whose embedding it has.
+
+    It also stays a detection of its own, without a figure. If it is somebody else after all, they are still covered.
+    """
+    modes = {each: _mode(each.silhouette_in(whole(grid)), maps) for each in people}
+    known, changed = {each: mode for each, mode in modes.items() if mode is not None}, {each: each for each in people}
+    hosts = [each for each in known if each.head is not None]
+    for piece in (each for each in known if each.head is None and each.keypoints is None):
+        near = (each for each in hosts if shared_cells(each, piece))
+        distances = {each: float(((known[each] - known[piece]) ** 2).sum()) for each in near}
+        if min(distances.values(), default=np.inf) < _SAME:
+            host = min(distances, key=lambda each: distances[each])
+            changed[host] = united(changed[host], replace(piece, score=0))
+            changed[piece] = replace(piece, score=min(piece.score, _PIECE), is_glimpse=True)
+    return [*changed.values()]
+
+
 def misfit(mask: Mask, maps: OwnerMaps) -> Float32Array | None:
     """How badly each cell fits the owner of a mask (rows, columns); None if they are too small."""
+    if (mode := _mode(mask, maps)) is None:
+        return None
+    distances = imaging.resize_map(((maps.embeddings - mode) ** 2).sum(2), mask.shape)
+    return np.asarray(distances - _PRIOR * mask, np.float32)
+
+
+def _mode(mask: Mask, maps: OwnerMaps) -> Float32Array | None:
+    """The commonest embedding (16,) in a mask (rows, columns); None if that is too small."""
     is_own, is_person = (imaging.resize_map(each, maps.embeddings.shape) > 0 for each in (mask.view("u1"), maps.logits))
     if len(points := maps.embeddings[is_own & is_person]) < _LEAST * is_own.size:
         return None
     # The mean of all may lie between two people.
     is_near = ((points[:: 1 + len(points) // 64, None] - points) ** 2).sum(2) < _MODE
-    mode = points[is_near[is_near.sum(1).argmax()]].mean(0)
-    return np.asarray(
-        imaging.resize_map(((maps.embeddings - mode) ** 2).sum(2), mask.shape) - _PRIOR * mask, np.float32
-    )
+    return np.asarray(points[is_near[is_near.sum(1).argmax()]].mean(0), np.float32)

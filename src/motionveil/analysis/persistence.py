@@ -31,6 +31,7 @@ from ..scene.keypoints import (
     is_mirrored,
     mirrored,
     reach_of,
+    unit,
     with_sides_of,
 )
 from ..scene.motion import flow_at
@@ -46,6 +47,7 @@ _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to whic
 _FLESH, _UNEXPLAINED = 0.6, (0.1, 0.25)  # in upper arms around bones; the same limits for the silhouette beyond that
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
 _ROLL = 0.7  # least cosine of the angle between them
+_TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is far from another
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLEAR = 0.7  # least confidence of a limb that persists
@@ -224,7 +226,8 @@ def _fits(between: Float32Array, first: Float32Array, second: Float32Array, pers
 def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     person = track[index].person
     head = None if person.head is None else _with_lasting_face(track, index, cost)
-    head = head if head is None or has_face(person) else _with_lasting_turn(head, track, index, cost)
+    if head is not None and not has_face(person):
+        head = _without_twitch(_with_lasting_turn(head, track, index, cost), track, index)
     return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
 
 
@@ -295,6 +298,24 @@ def _with_lasting_turn(head: Head, track: Sequence[_Witness], index: int, cost: 
         return head
     other = _head_of(min(agreeing, key=lambda each: abs(each.time - track[index].time)))
     return head._replace(ahead_x=other.ahead_x, ahead_y=other.ahead_y, ahead_z=other.ahead_z)
+
+
+def _without_twitch(head: Head, track: Sequence[_Witness], index: int) -> Head:
+    """A head that is tilted and turned alike just before and after is not far from that in between."""
+    near = [(each.time - track[index].time, _head_of(each)) for each in track if each.person.head is not None]
+    before, after = ([each for time, each in near if 0 < side * time < INSTANT] for side in (-1, 1))
+
+    def angle(one: Head, two: Head) -> float:
+        """The larger of the tilt and half the turn between two heads, in degrees."""
+        tilt, turn = (unit(np.array(one[each])) @ unit(np.array(two[each])) for each in (np.s_[3:5], np.s_[5:8]))
+        return float((np.degrees(np.arccos(np.clip([tilt, turn], -1, 1))) / (1, 2)).max())
+
+    for one, two in product(before[::-1], after):
+        if min(angle(head, one), angle(head, two)) < _TWITCH:
+            break
+        if angle(one, two) < _TWITCH:
+            return Head(*head[:3], *np.add(one[3:8], two[3:8]) / 2, *head[8:])
+    return head
 
 
 def _for_front(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:

@@ -53,6 +53,7 @@ class Summary:
     contacts: dict[int, float] = field(default_factory=dict)  # whom it came out of, or vanished in, and first when
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
+    belonging: int = 0  # how much more often it is a piece of somebody else than not, see `with_pieces`
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
     turns: tuple[int, ...] = ()  # pieces that lie within it; they may be a stranger in the same clothes
     number: int = 0  # see `Detection.number`
@@ -76,7 +77,9 @@ class Summary:
         return self.score >= tuning.convincing
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
-        """What splits off somebody only for instants, or for a moment without their landmarks, gets no figure."""
+        """A piece of somebody gets no figure, nor does what splits off for instants, or briefly without landmarks."""
+        if self.belonging > 0:
+            return True
         seconds = sum(last.time - first.time for first, last in self.runs)
         hosts = [others[key] for key in self.contacts if key in others and others[key].has_landmarks]
         if all(
@@ -107,6 +110,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += _handedness(each)
+            summary.belonging += 1 if each.is_glimpse else -1
             summary.has_landmarks |= each.keypoints is not None or each.head is not None
             if each.colours is not None:
                 summary.first_colours = each.colours if summary.histogram is None else summary.first_colours
@@ -156,6 +160,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.runs, track.contacts = sorted(track.runs + piece.runs), piece.contacts | track.contacts
         track.occluded |= piece.occluded
         track.handedness += piece.handedness
+        track.belonging += piece.belonging
         track.has_landmarks |= piece.has_landmarks
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
@@ -235,7 +240,10 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
     for keyframe in keyframes:
         detections = [
             replace(
-                each, track=first[summaries[each.track]], is_recognised=each.track not in summaries[each.track].turns
+                each,
+                track=first[summaries[each.track]],
+                is_recognised=each.track not in summaries[each.track].turns,
+                is_glimpse=False,  # the whole track has decided that
             )
             for each in keyframe.detections
         ]

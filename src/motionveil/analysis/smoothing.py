@@ -30,6 +30,7 @@ from ..scene.scene import (
 from .bodies import GROWTH
 from .context import with_context
 from .limbs import with_calm_limbs
+from .outlines import with_calm_outlines
 from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
@@ -41,6 +42,8 @@ _SHRUNK = 1.5  # factor by which the area of somebody must be larger before and 
 _JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, from which it is vague, and wholly so
 _VAGUE_SECONDS = 1.05  # before and after, over which that mean is taken
 _LOST_SECONDS = 1.25  # before and after, within which a piece must have been part of somebody
+_EYES_SECONDS = 3.0  # before and after, within which eyes are taken to be open at times
+_CLOSING = 0.35, 0.6  # by which eyes are then narrower as they begin to close, and when they are shut
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
@@ -60,11 +63,13 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     seconds = _REACH * tuning.keyframe_seconds
     keyframes = plausible(keyframes)
     if is_live:  # the other steps would take ten more seconds
-        return (_without_flashes(_smoothed(each, near), near) for each, near in with_context(keyframes, seconds))
+        windows = with_context(keyframes, seconds)
+        return (_without_flashes(_with_open_eyes(_smoothed(each, near), near), near) for each, near in windows)
+    keyframes = starmap(_with_open_eyes, with_context(keyframes, _EYES_SECONDS))
     keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
-    keyframes = _with_jumps(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
-    return starmap(_with_vagueness, with_context(with_calm_limbs(keyframes), _VAGUE_SECONDS))
+    keyframes = with_calm_limbs(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
+    return starmap(_with_vagueness, with_context(_with_jumps(with_calm_outlines(keyframes)), _VAGUE_SECONDS))
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
@@ -84,6 +89,20 @@ def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         replace(each, is_glimpse=True) if each.number and is_flash(each) else each for each in keyframe.detections
     )
     return replace(keyframe, detections=tuple(people))
+
+
+def _with_open_eyes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """Eyes are open unless they are much narrower than at other times. Their shape at rest must not show."""
+
+    def judged(person: Detection) -> Detection:
+        seen = [Head(*np.array(each.head)).eyes for _, each in _track_of(person, 0, near) if has_face(each)]
+        if person.head is None or not has_face(person) or not seen:
+            return person
+        head = Head(*person.head.tolist())
+        eyes = np.interp(np.percentile(seen, 90) - head.eyes, _CLOSING, (0.99, 0))
+        return replace(person, head=np.array(head._replace(eyes=float(eyes)), np.float32))
+
+    return replace(keyframe, detections=tuple(map(judged, keyframe.detections)))
 
 
 def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:
@@ -146,7 +165,7 @@ def _jump(person: Detection, last: Detection | None, flow: Float32Array | None, 
         return 0.0
     if last is None or flow is None or not last.silhouette.any():
         return _JUMPS[1]
-    now, last = (replace(each, cells=each.silhouette.view(np.uint8)) for each in (person, last))
+    now, last = (replace(each, cells=each.as_drawn().silhouette.view(np.uint8)) for each in (person, last))
     pairs = ((shared_cells(now, each), now.cells.sum() + each.cells.sum()) for each in (last, moved(last, flow, grid)))
     return 1 - max(shared / max(1, int(both) - shared) for shared, both in pairs)
 

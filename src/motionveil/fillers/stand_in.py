@@ -12,12 +12,14 @@ from .. import imaging
 from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
+from ..rendering.depth import DepthOrder
+from ..rendering.dissolve import Dissolve
 from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, continued_behind, layers_of
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.letterbox import restore_bars
 from ..rendering.skeleton import draw_skeleton
-from ..scene.keypoints import BODY, Head
+from ..scene.keypoints import Head
 from ..scene.scene import grid_of
 
 _THING = (112, 116, 122)  # the colour of hidden objects and areas
@@ -48,11 +50,11 @@ class StandIn:
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
         """The background with figures in the hidden regions of each clip."""
-        plate, outfits, draw = CleanPlate(), self._outfits(), self._painter()
+        plate, in_order, outfits, draw = CleanPlate(), DepthOrder(), self._outfits(), self._painter()
         for clip in clips:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
-                people = sorted(clip.people[index] if clip.people else (), key=_depth)
+                people = in_order(clip.people[index] if clip.people else (), float(clip.pts[index]))
                 front = opacity if clip.kept is None else np.maximum(opacity, clip.kept[index])
                 hidden = _on_grid(front, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
@@ -78,7 +80,7 @@ class StandIn:
 
     def _painter(self) -> _Painter:
         texture, heads = draw_texture(np.random.default_rng(self.seed)), Heads()
-        clothes, focus = dict[int, Cloth](), Focus()
+        clothes, focus, dissolve = dict[int, Cloth](), Focus(), Dissolve()
 
         def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
             nonlocal clothes
@@ -91,6 +93,7 @@ class StandIn:
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
                 figures.append(Figure(person, [*layers]))
             focus(picture, figures, hidden, flow, time)
+            dissolve(picture, [each.person for each in figures], hidden, flow, time)
 
         return draw
 
@@ -104,13 +107,6 @@ class Skeleton(StandIn):
                 draw_skeleton(picture, len(picture) / len(hidden), person, outfit.top)
 
         return draw
-
-
-def _depth(person: Silhouette) -> tuple[bool, bool, int, float]:
-    """Sorts people from back to front. Where two claim one place, joints and a face are the better evidence."""
-    has_face = person.head is not None and Head(*person.head.tolist()).eyes >= 0
-    chin = 0.0 if person.head is None else float(person.head[1:3].sum())  # decides if the frame cuts off their feet
-    return person.keypoints is not None and bool(person.keypoints[BODY].any()), has_face, person.box[3], chin
 
 
 def _still(person: Silhouette) -> Silhouette:

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..scene.frames import Subject
 from ..scene.keypoints import (
     ANKLE,
@@ -31,6 +31,7 @@ from ..scene.keypoints import (
 from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, whole
 
+_HAND = 1 + BODY_PARTS.index("hand")
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -44,8 +45,8 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
         if (box := grown(view.box, 0, grid)) is None:
             continue
         covered[slices(box)] |= has_values(view.within(box), parts)
-        if view.is_hand:
-            covered[slices(box)] |= has_values(replace(view, head=None).as_drawn().within(box), parts)
+        if view.is_hand and _HAND in parts:
+            covered[slices(box)] |= view.silhouette_in(box)
         if margin and view.label == PERSON and view.cells.size > (margin / _HEAD_MARGIN) ** 2:
             head = replace(view, cells=has_values(view.cells, {*parts} & {*HEAD}).view(np.uint8))
             if (head_margin := _HEAD_MARGIN * cv2.countNonZero(head.cells) ** 0.5) > margin:

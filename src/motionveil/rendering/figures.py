@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
-from ..imaging import dilate, distance_transform
+from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -47,6 +47,8 @@ _SHOES = (48, 44, 44)
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
+_NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
+_LOOSE = 0.25  # share of a body from which a piece is drawn although no bone leads to it
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
@@ -297,6 +299,7 @@ def _body(
         shape = cv2.subtract(shape, cv2.min(_around_fingers(hands, shape, window), skin))
     if pose.head is None and not hands:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
+        hair *= np.float32(np.interp(size / window.scale / min(person.grid), _NEAR, (1, 0)))
         if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
             hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
         colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
@@ -377,8 +380,17 @@ def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) ->
     share = cv2.sumElems(explained)[0] / (cv2.sumElems(shape)[0] + 1)
     if room := np.interp(share, (0.5, 0.65, 0.85), (3, 0.5, 0)) * pose.reach * window.scale:
         envelope[distance_transform(envelope < 128) < room] = 255
-    shape = cv2.min(shape, envelope)
-    return window.paint(shape, (stroke([0.85 * arm[0] + 0.15 * arm[1], arm[1]], (0.18, 0.17)) for arm in arms))
+    sleeves = (stroke([0.85 * arm[0] + 0.15 * arm[1], arm[1]], (0.18, 0.17)) for arm in arms)
+    shape = window.paint(cv2.min(shape, envelope), sleeves)
+    # A piece that has no bone in it would float beside the body.
+    bones = [
+        stroke([neck, hips], (0.3, 0.3)),
+        *(stroke(each.leg[: max(2, each.seen)], _LEG_RADII) for each in pose.sides),
+    ]
+    pieces = components(shape > 76)
+    is_held = np.bincount(pieces[window.mask(bones) > 0], minlength=pieces.max() + 1) > 0
+    is_held |= np.bincount(pieces.ravel()) > _LOOSE * np.count_nonzero(pieces)
+    return shape * is_held[pieces]
 
 
 def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> None:

@@ -1,8 +1,8 @@
-"""Calms figures. Those with an uncertain outline are out of focus, and none appears, changes or vanishes at once."""
+"""Draws figures. Those with an uncertain outline are out of focus."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
@@ -11,18 +11,14 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.keypoints import ANKLE, BODY, KEYPOINTS, VISIBLE, Head
-from ..scene.motion import shift_of, warped
-from ..scene.scene import Detection, shared_cells
+from ..scene.keypoints import Head
+from ..scene.motion import warped
 from .layers import Layer, blurred, lay
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
 _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
 _SECONDS = 0.15  # over which the vaguest figures are averaged
-_DISSOLVE = 0.2  # seconds in which a figure appears, vanishes, or turns into one of another kind
-_STRIDE = 0.08  # motion of a figure that ends a dissolve early, relative to its length
-_SAME = 0.5  # share of a new figure that another one must have filled, for it to take over
 _SCALE = 0.4  # pixels per cell of blurred figures
 _RIM = 8  # cells in which they fade towards the edge of the cover
 
@@ -40,82 +36,12 @@ class Figure(NamedTuple):
         widest = min(_BLUR * size, _WIDEST * min(self.person.grid) + _TOLERANCE)
         return max(0.0, self.person.vagueness * widest - _TOLERANCE)
 
-    @property
-    def place(self) -> Detection:
-        """Its cells, with a value of 1."""
-        return Detection(*self.person.box[:2], (self.person.parts > 0).view(np.uint8), 0)
-
-    def moved(self, flow: Float32Array) -> Figure:
-        """The same in the next frame, given the flow from there."""
-        shift = complex(*shift_of(self.place, flow, self.person.grid))
-        layers = [each._replace(window=each.window._replace(origin=each.window.origin - shift)) for each in self.layers]
-        return Figure(self.person, layers)
-
-    def with_details_of(self, other: Figure | None) -> Figure:
-        """The same with the head and arms of another, if both have them. A dissolve would show them twice."""
-        if other is None or other.person.head is None or self.person.head is None:
-            return self
-        have_joints = _kind(self)[1] and _kind(other)[1]
-        return self._replace(layers=[self.layers[0], other.layers[1], *(other if have_joints else self).layers[2:]])
-
-
-class _Shown(NamedTuple):
-    """What was drawn for somebody: a figure, its haze, and an earlier figure with its share in a dissolve."""
-
-    figure: Figure | None = None
-    haze: Float32Array | None = None
-    earlier: Figure | None = None
-    share: float = 0.0
-
-    def followed_by(self, figure: Figure | None, flow: Float32Array, seconds: float) -> _Shown:
-        """The same in the next frame, moved along the flow to this one. A figure of another kind starts a dissolve."""
-        earlier, share = self.earlier, self.share
-        if _kind(figure) != _kind(self.figure):
-            if share and _kind(figure) == _kind(earlier):  # the dissolve turns back
-                earlier, share = self.figure, 1 - share
-            elif share <= 0.5:
-                earlier, share = self.figure, 1.0
-        share -= seconds / _DISSOLVE
-        if share > 0 and earlier and figure and self.figure:  # motion hides the change, and would show two figures
-            step = np.abs(np.subtract(figure.person.box, self.figure.person.box)).mean()
-            share -= step / (_STRIDE * max(figure.person.shares.shape))
-        haze = None if self.haze is None else warped(self.haze, flow)
-        return _Shown(figure, haze, earlier.moved(flow) if earlier and share > 0 else None, max(0.0, share))
-
-
-def _kind(figure: Figure | None) -> tuple[bool, ...]:
-    """Whether a figure has a head, joints, feet, and hands without joints. Each changes its look at once."""
-    if figure is None:
-        return ()
-    keypoints = figure.person.keypoints
-    seen = np.zeros(len(KEYPOINTS), bool) if keypoints is None else keypoints[:, 2] >= VISIBLE
-    return figure.person.head is not None, *(bool(each.any()) for each in (seen[BODY], seen[ANKLE : ANKLE + 2], seen))
-
-
-def _handed_over(last: Mapping[int, _Shown], present: Mapping[int, Figure]) -> dict[int, _Shown]:
-    """What was shown, with a past for those who take over from another figure. A fade would leave a hole there."""
-    shown, before = dict(last), [each.figure for each in last.values() if each.figure]
-    for number, figure in present.items():
-        if number in last and last[number].figure:
-            continue
-        place = figure.place
-        former = max(before, key=lambda each: shared_cells(each.place, place), default=None)
-        if former is None or shared_cells(former.place, place) < _SAME * place.cells.sum():
-            if _kind(figure)[1] and (place.left <= 0 or place.box[2] >= figure.person.grid[1]):
-                shown[number] = _Shown(figure)  # who walks in from the side does not fade in
-            continue
-        if former.person.number not in present and former.person.number in shown:
-            shown[number] = shown.pop(former.person.number)._replace(figure=figure, earlier=former, share=1.0)
-        else:
-            shown[number] = _Shown(figure)
-    return shown
-
 
 class Focus:
     """Draws the figures of one video. Call it once per frame."""
 
     def __init__(self) -> None:
-        self._shown: dict[int, _Shown] = {}
+        self._hazes: dict[int, Float32Array] = {}
         self._time = -np.inf
 
     def __call__(
@@ -125,21 +51,13 @@ class Focus:
 
         hidden: the covered cells. flow: to the previous frame; None if a shot begins. time: in seconds.
         """
-        present, last = {each.person.number: each for each in figures}, self._shown
-        seconds = abs(time - self._time) or np.inf  # a dissolve must end even if the clock stands still
-        self._shown, self._time = {}, time
-        room, last = cache(partial(_room, hidden)), _handed_over(last, present)
-        for number in [*(each for each in last if each not in present), *present]:
-            figure = present.get(number)
-            shown = _Shown(figure) if flow is None else last.get(number, _Shown()).followed_by(figure, flow, seconds)
-            other = picture.copy() if shown.share else picture
-            if shown.earlier:
-                _draw(other, shown.earlier.with_details_of(figure), room)
-            haze = _draw(picture, figure, room, shown.haze, seconds) if figure else None
-            if shown.share:
-                cv2.addWeighted(other, shown.share, picture, 1 - shown.share, 0, picture)
-            if figure or shown.share:
-                self._shown[number] = shown._replace(haze=haze)
+        last, seconds = self._hazes, abs(time - self._time) or np.inf  # a haze must move on if the clock stands still
+        self._hazes, self._time, room = {}, time, cache(partial(_room, hidden))
+        for figure in figures:
+            number = figure.person.number
+            before = warped(last[number], flow) if number in last and flow is not None else None
+            if (haze := _draw(picture, figure, room, before, seconds)) is not None:
+                self._hazes[number] = haze
 
 
 def _room(hidden: Mask) -> Float32Array:
@@ -152,8 +70,8 @@ def _draw(
     picture: UInt8Array,
     figure: Figure,
     room: Callable[[], Float32Array],
-    last: Float32Array | None = None,
-    seconds: float = 0.0,
+    last: Float32Array | None,
+    seconds: float,
 ) -> Float32Array | None:
     """Draw a figure. Returns its haze, if any: RGBA with premultiplied alpha, averaged with the one `seconds` ago."""
     haze, blur, head = None, figure.blur, figure.person.head

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from ..imaging import distance_transform
 from .keypoints import (
     ANKLE,
     BODY,
@@ -32,6 +33,7 @@ from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, sha
 from .storage import Scene
 
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
+_LIMB = 0.06  # its radius, relative to the root of the area of a body
 _RIGID = (
     *HANDS,
     *(slice(start + side, stop, 2) for start, stop in ((WRIST, HIP), (ANKLE, BODY.stop)) for side in (0, 1)),
@@ -70,8 +72,7 @@ class Subject:
             marked = self._marked(box, parts)
             cells = [np.where(each, each, marked) for each in cells]
         first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))
-        share = max(0.7, self.weights[0] / sum(self.weights))  # the first view prevails, or both would be translucent
-        shares = cv2.addWeighted(first, share, last, 1 - share, 0, dtype=cv2.CV_32F)
+        shares = _morphed(first, last, max(0.55, self.weights[0] / sum(self.weights)))
         if shares.max() <= 0.5:
             return None
         values, keypoints = cv2.copyTo(cells[0], first, cells[-1]), self.keypoints(parts)
@@ -148,6 +149,19 @@ class SceneFrame:
     grid: tuple[int, int]
     flow: Float32Array | None
     subjects: Sequence[Subject]
+
+
+def _morphed(first: UInt8Array, last: UInt8Array, weight: float) -> Float32Array:
+    """The shares (h, w) of a shape between two masks, of which the first has this weight (Raya and Udupa, 1990).
+
+    Distances count only up to the radius of a limb. Otherwise, one that flow has missed would be gone halfway.
+    """
+    if weight == 1 or not (first.any() and last.any()):
+        return first.astype(np.float32)
+    one, two = (distance_transform(each > 0) - distance_transform(each == 0) for each in (first, last))
+    reach = min(max(1.0, _LIMB * cv2.countNonZero(first) ** 0.5), float(one.max()))
+    between = cv2.addWeighted(one.clip(-reach, reach), weight, two.clip(-reach, reach), 1 - weight, 0.5)
+    return np.asarray(between.clip(0, 1) * (first | last), np.float32)
 
 
 def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:

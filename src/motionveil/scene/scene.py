@@ -22,6 +22,8 @@ AREA, MANUAL = "area", "manual"
 """Labels of the rectangles and the masks that a user has added. They are always hidden."""
 FRINGE = len(BODY_PARTS) + 1
 """Among the cells of a detection: one that may belong to it. It is covered, but not drawn, and never left visible."""
+UNDRAWN = 16
+"""Added to the value of a part: the cell is covered as that part, but the figure leaves it out."""
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
 """The values of the cells of a head."""
 _GRID_SIDE = 360
@@ -42,7 +44,7 @@ class Detection:
     Attributes:
         left: The column of the first of `cells`.
         top: Its row.
-        cells: (h, w) uint8: 0 outside; 1 to 10, one of `BODY_PARTS`, or 1 on a thing; or `FRINGE`.
+        cells: (h, w) uint8: 0 outside; 1 to 10, one of `BODY_PARTS`, or 1 on a thing; or `FRINGE`. See `UNDRAWN`.
         score: Confidence, from 0 to 1.
         label: `PERSON`, or the name of a template or of an object.
         track: Identifies its track, from 1.
@@ -111,11 +113,12 @@ class Detection:
         return has_values(self.within(box), range(1, FRINGE))
 
     def as_drawn(self) -> Detection:
-        """A copy with the parts that its figure has: a lone hand is a hand, whatever the networks call its cells."""
-        if not self.is_hand:
-            return self
-        stays = has_values(self.cells, (0, FRINGE) if self.head is None else (0, FRINGE, *HEAD))
-        return replace(self, cells=np.where(stays, self.cells, np.uint8(1 + BODY_PARTS.index("hand"))))
+        """A copy with the parts that its figure has: none that is `UNDRAWN`, and only the hand in a lone hand."""
+        names = np.minimum(np.arange(256), FRINGE).astype(np.uint8)
+        if self.is_hand:
+            kept = () if self.head is None else HEAD
+            names[[each for each in range(1, FRINGE) if each not in kept]] = 1 + BODY_PARTS.index("hand")
+        return replace(self, cells=cv2.LUT(self.cells, names))
 
     def shifted(self, x: float, y: float) -> Detection:
         """A copy that is moved by whole cells, without landmarks."""
@@ -134,6 +137,7 @@ class Keyframe:
         changed: (rows, columns), where the picture has changed since the previous keyframe, apart from camera motion.
         detections: Who and what is in it.
         is_fading: Whether one picture dissolves into another in these frames.
+        unexplained: Like `changed`, but apart from all motion that the flow has followed. Only refinement needs it.
     """
 
     index: int
@@ -142,6 +146,7 @@ class Keyframe:
     changed: Mask = field(repr=False)
     detections: tuple[Detection, ...] = ()
     is_fading: bool = False
+    unexplained: Mask | None = field(default=None, repr=False)
 
     @property
     def time(self) -> float:
@@ -217,9 +222,10 @@ def joined_spans(spans: Iterable[tuple[float, float]], gap: float) -> tuple[tupl
 
 
 def has_values(cells: UInt8Array, values: Iterable[int]) -> Mask:
-    """Where cells (h, w) have one of these values; ten times as fast as `numpy.isin`."""
+    """Where cells (h, w) have one of these values, drawn or not; ten times as fast as `numpy.isin`."""
     table = np.zeros(256, np.uint8)
     table[[*values]] = 1
+    table[UNDRAWN + 1 : UNDRAWN + FRINGE] = table[1:FRINGE]
     return np.asarray(cv2.LUT(cells, table)).view(bool)
 
 

@@ -26,10 +26,11 @@ from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
 from .._core.errors import InputError, OutputError
+from .._core.types import Mask, UInt8Array
 from .edits import Edit, edited, edited_doubts, edited_tracks
 from .keypoints import KEYPOINTS, Head
 from .motion import FLOW_STEPS
-from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track
+from .scene import FRINGE, Detection, Doubt, Keyframe, Sighting, Track, has_values
 
 VERSION = 3
 _APPLICATION = 0x4D56534E  # marks the database as a scene
@@ -328,11 +329,13 @@ def _writing(name: str) -> Iterator[None]:
 
 
 def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
-    """A keyframe as a row of a scene, without its index. Of `changed`, one cell in four is kept.
+    """A keyframe as a row of a scene, without its index. Of its masks, one cell in four is kept.
 
     small: compress it with bzip2, which saves a fifth of the space, and takes several times as long as zlib.
     """
     arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed[::2, ::2])}
+    if keyframe.unexplained is not None:
+        arrays["unexplained"] = np.packbits(keyframe.unexplained[::2, ::2])
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
         steps, zero = np.rint(keyframe.flows * FLOW_STEPS).astype(np.int16), np.int16(0)
@@ -357,9 +360,8 @@ def decoded(index: int, data: bytes) -> Keyframe:
     decompressor = bz2.BZ2Decompressor() if data[:3] == b"BZh" else zlib.decompressobj()
     arrays = load(decompressor.decompress(data, _MAX_ROW))
     times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
-    half = -(-rows // 2), -(-columns // 2)
-    changed = np.unpackbits(arrays["changed"])[: half[0] * half[1]].reshape(half)
-    changed = cv2.resize(changed, None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST)[:rows, :columns].view(bool)
+    changed = _unpacked(arrays["changed"], rows, columns)
+    unexplained = _unpacked(arrays["unexplained"], rows, columns) if "unexplained" in arrays else None
     flows = arrays.get("flows")
     if flows is not None:
         low, high = flows.reshape(2, len(times), *flows.shape[2:4], 2).astype(np.int32)
@@ -369,7 +371,7 @@ def decoded(index: int, data: bytes) -> Keyframe:
     detections = []
     for number, record in enumerate(records):
         cells = arrays[f"cells {number}"].cumsum(0, np.uint8)
-        if cells.ndim != 2 or cells.max() > FRINGE:
+        if cells.ndim != 2 or not has_values(cells, range(FRINGE + 1)).all():
             raise ValueError
         names = (name for name in _ARRAYS if f"{name} {number}" in arrays)
         floats: dict[str, Any] = {
@@ -378,4 +380,10 @@ def decoded(index: int, data: bytes) -> Keyframe:
         detections.append(Detection(cells=cells, **floats, **record))
         if not 0 <= detections[-1].vagueness <= 1:
             raise ValueError
-    return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading))
+    return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading), unexplained)
+
+
+def _unpacked(bits: UInt8Array, rows: int, columns: int) -> Mask:
+    half = -(-rows // 2), -(-columns // 2)
+    mask = np.unpackbits(bits)[: half[0] * half[1]].reshape(half)
+    return cv2.resize(mask, None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST)[:rows, :columns].view(bool)

@@ -1,0 +1,36 @@
+"""Who stands in front of whom. People do not pass through each other, so the evidence is averaged over time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import numpy as np
+
+from .._core.types import Silhouette
+from ..scene.keypoints import BODY, Head
+
+_SECONDS = 0.8  # over which it is averaged
+
+
+class DepthOrder:
+    """Sorts the people of one video. Call it once per frame."""
+
+    def __init__(self) -> None:
+        self._nearness: dict[int, float] = {}
+        self._time = -np.inf
+
+    def __call__(self, people: Iterable[Silhouette], time: float) -> list[Silhouette]:
+        """People from back to front. time: in seconds."""
+        memory, people = float(np.exp(-abs(time - self._time) / _SECONDS)), [*people]
+        now = {each.number: _nearness(each) for each in people}
+        self._nearness = {key: each + memory * (self._nearness.get(key, each) - each) for key, each in now.items()}
+        self._time = time
+        return sorted(people, key=lambda each: self._nearness[each.number])
+
+
+def _nearness(person: Silhouette) -> float:
+    """Where two claim one place, joints and then a face are better evidence than who stands lower in the frame."""
+    has_joints = person.keypoints is not None and bool(person.keypoints[BODY].any())
+    has_face = person.head is not None and Head(*person.head.tolist()).eyes >= 0
+    chin = 0.0 if person.head is None else float(person.head[1:3].sum())  # decides if the frame cuts off their feet
+    return 4 * has_joints + 2 * has_face + (person.box[3] + chin / 1000) / person.grid[0]
