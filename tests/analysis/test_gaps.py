@@ -27,15 +27,14 @@ def somebody() -> Detection:
     return Detection(35, 35, np.pad(cells, 15, constant_values=FRINGE), 0.9, track=1)
 
 
-def refined(people: Sequence[Detection | None], changed: Box, *, is_followed: bool = False) -> list[Keyframe]:
-    """Five keyframes a second, in all of which this box changes. is_followed: whether flow explains that."""
+def refined(people: Sequence[Detection | None], changed: Box) -> list[Keyframe]:
+    """Five keyframes a second, in all of which this box changes."""
     mask, flows, summaries = np.zeros(GRID, bool), np.zeros((2, 20, 20, 2), np.float32), dict[int, Summary]()
     mask[slices(changed)], tuning = True, Tuning()
     keyframes = [
         Keyframe(2 * index, (index / 5 - 0.1, index / 5), flows if index else None, mask, (each,) if each else ())
         for index, each in enumerate(people)
     ]
-    keyframes = [replace(each, unexplained=mask & (not is_followed)) for each in keyframes]
     list(summarise(keyframes, summaries, tuning))
     tracks = resolve(summaries, tuning)
     keyframes = [*carried([*carried(keyframes, tracks, tuning)][::-1], tracks, tuning, backwards=True)]
@@ -77,10 +76,6 @@ def test_a_mask_of_objects_does_not_uncover_somebody_who_was_just_lost() -> None
     objects[70:90, 50:70] = True
     lost = Subject(refined([somebody(), None], whole(GRID))[-1].detections, [1.0])
     assert protected([lost], objects, 2)[objects].all()
-
-
-def test_somebody_whom_flow_follows_through_a_gap_is_drawn() -> None:
-    assert has_figure(refined([somebody(), None, None, None, somebody()], whole(GRID), is_followed=True)[2])
 
 
 @pytest.mark.parametrize(("changed", "is_drawn"), [(NOWHERE, True), ((50, 62, 70, 110), False)])

@@ -36,7 +36,7 @@ def middle(usual: Detection, odd: Detection, *, is_new: bool = False, cuts: tupl
 
 
 def columns(person: Detection) -> int:
-    return round(int(person.as_drawn().silhouette.sum()) / 1000) * 10
+    return round(int(person.as_drawn(is_whole=True).silhouette.sum()) / 1000) * 10
 
 
 def test_what_joins_somebody_for_a_moment_is_not_drawn() -> None:
@@ -56,6 +56,14 @@ def test_an_arm_that_the_picture_shows_for_a_moment_is_drawn() -> None:
 @pytest.mark.parametrize(("rest", "drawn"), [(FRINGE, 90), (0, 60)])
 def test_what_is_lost_for_a_moment_is_drawn_as_far_as_it_is_covered(rest: int, drawn: int) -> None:
     assert columns(middle(body(ARM), body(rest))) == drawn
+
+
+@pytest.mark.parametrize(("usual", "odd"), [(0, ARM), (ARM, FRINGE)])
+def test_single_parts_and_those_who_are_kept_stay_as_they_were_found(usual: int, odd: int) -> None:
+    voted, found = middle(body(usual), body(odd)), replace(body(odd), left=5 * STEP)
+    for parts in [ARM], [FRINGE], range(1, FRINGE):
+        assert np.array_equal(cells_of([voted], GRID, parts), cells_of([found], GRID, parts))
+    assert np.array_equal(voted.as_drawn().within(found.box), found.cells)
 
 
 def test_other_shots_have_no_vote() -> None:

@@ -77,7 +77,7 @@ def test_hair_that_passes_to_somebody_who_is_kept_stays_hidden() -> None:
 
 def with_shoulder(distance: float) -> list[Detection]:
     """Somebody with a head, and a shape without landmarks beside them whose embedding is at this distance."""
-    host = Detection(9, 9, np.full((90, 95), TORSO, np.uint8), 0.8, track=1, head=np.ones(10, np.float32))
+    host = Detection(0, 9, np.full((90, 104), TORSO, np.uint8), 0.8, track=1, head=np.ones(10, np.float32))
     return with_pieces(
         [host, Detection(100, 9, np.full((90, 60), TORSO, np.uint8), 0.8, track=2)], maps_of(distance), GRID
     )

@@ -19,6 +19,8 @@ from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
 from motionveil.scene.keypoints import HANDS, KEYPOINTS, Head
 
+from ..analysis.test_persistence import walker
+
 pytestmark = pytest.mark.data
 WINDOW = Window(0.9, 1.0)
 
@@ -71,12 +73,18 @@ def test_a_skeleton_is_much_thinner_than_a_figure(clip: Clip) -> None:
 
 def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = None, side: int = 200) -> np.ndarray:
     """The picture of a figure with a blue top, whose silhouette is a square of one part."""
-    parts = np.full((160, 160), 1 + BODY_PARTS.index(part), np.uint8)
+    return picture_of(np.full((160, 160), 1 + BODY_PARTS.index(part), np.uint8), keypoints, head, side)
+
+
+def picture_of(
+    parts: np.ndarray, keypoints: np.ndarray | None = None, head: Head | None = None, side: int = 200
+) -> np.ndarray:
+    """The picture of a figure with a blue top and green trousers. parts: (160, 160)."""
     values = None if head is None else np.array(head, np.float32)
-    person = Silhouette(1, (20, 20, 180, 180), (side, side), np.ones(parts.shape, np.float32), parts, keypoints, values)
+    person = Silhouette(1, (20, 20, 180, 180), (side, side), (parts > 0).astype(np.float32), parts, keypoints, values)
     picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
     cloth.advance(person, None, 0.0)
-    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
+    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 200, 0)), cloth, Heads(), 1.0):
         lay(picture, 1.0, layer)
     return picture
 
@@ -106,6 +114,21 @@ def test_a_guessed_forearm_does_not_end_in_a_stump() -> None:
     keypoints[HANDS[0].start, 1] = 100
     differs = cv2.absdiff(block("hand", keypoints), block("hand")).max((1, 2)) > 12
     assert differs[[85, 140]].tolist() == [True, False]
+
+
+@pytest.mark.parametrize(("legs", "has_trousers"), [(np.s_[80:], True), (np.s_[:, 80:], False)])
+def test_trousers_are_not_beside_the_top(legs: tuple[slice, ...], has_trousers: bool) -> None:
+    parts = np.full((160, 160), 1 + BODY_PARTS.index("torso"), np.uint8)
+    parts[legs] = 1 + BODY_PARTS.index("leg")
+    assert picture_of(parts)[..., 1].any() == has_trousers
+
+
+@pytest.mark.parametrize(("left", "is_drawn"), [(45, True), (95, False)])
+def test_a_piece_without_a_bone_does_not_float_beside_a_body(left: int, is_drawn: bool) -> None:
+    parts = np.zeros((160, 160), np.uint8)
+    parts[20:140, 20:80] = 1 + BODY_PARTS.index("torso")
+    parts[40:80, left : left + 25] = 1 + BODY_PARTS.index("arm")
+    assert picture_of(parts, walker().keypoints)[80, 20 + left + 12].any() == is_drawn
 
 
 def test_a_real_blink_closes_the_eyes(cases_dir: Path) -> None:

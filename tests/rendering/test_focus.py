@@ -106,6 +106,8 @@ def test_a_fast_figure_leaves_no_trail_although_flow_misses_it() -> None:
 
 def test_what_was_visible_does_not_linger_under_a_new_cover() -> None:
     dissolve, flow = Dissolve(), np.zeros((50, 50, 2), np.float32)
-    dissolve(np.full((SIDE, SIDE, 3), 255, np.uint8), [], np.zeros((SIDE, SIDE), bool), None, 0.0)
-    dissolve(picture := np.zeros((SIDE, SIDE, 3), np.uint8), [], np.ones((SIDE, SIDE), bool), flow, 0.04)
-    assert not picture.any()
+    hidden, before = np.zeros((360, 360), bool), np.zeros((720, 720, 3), np.uint8)
+    hidden[:, :180], before[:, 360:, 0], before[:, :360, 1] = True, 255, 255
+    dissolve(before, [], hidden, None, 0.0)
+    dissolve(picture := np.zeros_like(before), [], np.ones_like(hidden), flow, 0.04)
+    assert picture.any((0, 1)).tolist() == [False, True, False]

@@ -32,16 +32,12 @@ _TORSO = 1 + BODY_PARTS.index("torso")
 
 @dataclass(frozen=True)
 class _Missing:
-    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells.
-
-    likeness: the share of their silhouette that flow has followed so far, although it may have changed.
-    """
+    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells."""
 
     seen: Detection
     time: float
     place: Detection
     unchanged: Mask
-    likeness: float = 1.0
 
 
 class _Presence(IntEnum):
@@ -125,8 +121,7 @@ def _followed(
     if is_single and changed_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
-    lost = _inside(place, later.unexplained)[place.silhouette].sum() / max(1, place.silhouette.sum())
-    now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later), last.likeness * (1 - lost))
+    now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later))
     presence, is_behind = _presence(now, keyframe, summary, tuning), _is_behind(place, keyframe, tuning)
     pause = np.inf if gap is None else gap[1].time - gap[0].time
     is_brief, is_held = pause <= tuning.gap_seconds, abs(keyframe.time - time) <= tuning.hold
@@ -134,7 +129,6 @@ def _followed(
         return None
     # What is uncertain is covered, but no figure is made up for it.
     is_evident = not is_behind and presence >= (_Presence.POSSIBLE if is_brief else _Presence.EVIDENT)
-    is_evident |= gap is not None and not is_behind and now.likeness >= 1 - tuning.sliver
     is_evident |= gap is not None and pause <= tuning.hold  # nobody vanishes for an instant
     assumed = place = place if is_evident else _as_guess(place, last.seen)
     if gap is not None:  # flow lags behind those who are small and fast
@@ -187,15 +181,10 @@ def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
 
 def changed_in(place: Detection, keyframe: Keyframe) -> Mask:
     """`Keyframe.changed` inside the box of a detection; true outside the frame."""
-    return _inside(place, keyframe.changed)
-
-
-def _inside(place: Detection, mask: Mask | None) -> Mask:
-    """A mask (rows, columns) inside the box of a detection; true where it is unknown."""
-    values = np.ones(place.cells.shape, bool)
-    if mask is not None and (inside := intersection(place.box, whole(mask.shape))) is not None:
-        values[slices(inside, place.box)] = mask[slices(inside)]
-    return values
+    changed = np.ones(place.cells.shape, bool)
+    if (inside := intersection(place.box, whole(keyframe.grid))) is not None:
+        changed[slices(inside, place.box)] = keyframe.changed[slices(inside)]
+    return changed
 
 
 def _between(one: Detection, two: Detection, share: float) -> Detection:

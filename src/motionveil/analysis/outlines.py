@@ -1,7 +1,7 @@
 """What looks the same from one keyframe to the next keeps its owner. The networks judge each keyframe anew.
 
 Flow carries the silhouettes of neighbouring keyframes into this one, where they vote on each cell, as in label
-propagation (Badrinarayanan et al., CVPR 2010). This decides what is drawn. No cell loses its cover, or its part.
+propagation (Badrinarayanan et al., CVPR 2010). This decides only what is drawn: what was found stays as it is.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array, Mask
 from ..scene.motion import grown, is_small, leads_outside, warped
-from ..scene.scene import FRINGE, UNDRAWN, Detection, Keyframe, cropped, slices, union
+from ..scene.scene import FRINGE, UNDRAWN, UNSEEN, Detection, Keyframe, cropped, slices, union
 from .context import Step, with_context
 
 _SECONDS, _SPACING = 1.0, 0.15  # before and after; and between two keyframes that vote, at least
@@ -91,7 +91,8 @@ def _elected(person: Detection, voters: Sequence[_Voter], covered: Mask) -> Dete
             parts = np.where(parts, parts, theirs)
     parts = np.where(is_own, own, imaging.resize_map(imaging.nearest_values(parts), own.shape))
     is_drawn = (imaging.resize_map(imaging.smooth(balance, 0.8), own.shape) > 0) & covered[slices(box)] & (parts > 0)
-    new = cropped(np.where(is_drawn, parts, own + is_own * np.uint8(UNDRAWN)), box, 0)
+    cells = np.select([is_own & ~is_drawn, is_drawn & ~is_own], [own + UNDRAWN, parts + UNSEEN], own)
+    new = cropped(cells, box, 0)
     if new is None or not is_drawn.any():  # their landmarks are covered only with a figure
         return person
     return replace(person, left=new.left, top=new.top, cells=new.cells)

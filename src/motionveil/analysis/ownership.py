@@ -13,10 +13,10 @@ from .. import imaging
 from .._core.types import Float32Array, Mask
 from ..networks.dinov2 import OwnerMaps
 from ..scene.scene import FRINGE, Detection, cropped, shared_cells, united, whole
+from .close_ups import is_close_up
 
 _MODE, _PRIOR = 0.4, 0.3  # squared distances of embeddings: the width of a mode, and the weight of the segmenter
 _SAME = 0.5  # squared distance of the modes of two pieces of one person
-_PIECE = 0.4  # highest score of such a piece: too low to be divided from its owner again
 _LEAST = 0.009  # share of the frame from which DINOv2 can judge somebody
 _FACE = 1.4  # radii of a head within which its face lies
 
@@ -48,20 +48,20 @@ def reassigned(
 
 
 def with_pieces(people: Sequence[Detection], maps: OwnerMaps, grid: tuple[int, int]) -> list[Detection]:
-    """Draw a piece without landmarks, such as a shoulder, as part of the one beside it whose embedding it has.
+    """Draw a piece without landmarks, such as a shoulder, as part of somebody in close-up whose embedding it has.
 
     It also stays a detection of its own, without a figure. If it is somebody else after all, they are still covered.
     """
     modes = {each: _mode(each.silhouette_in(whole(grid)), maps) for each in people}
     known, changed = {each: mode for each, mode in modes.items() if mode is not None}, {each: each for each in people}
-    hosts = [each for each in known if each.head is not None]
+    hosts = [each for each in known if each.head is not None and is_close_up(each, grid)]
     for piece in (each for each in known if each.head is None and each.keypoints is None):
         near = (each for each in hosts if shared_cells(each, piece))
         distances = {each: float(((known[each] - known[piece]) ** 2).sum()) for each in near}
         if min(distances.values(), default=np.inf) < _SAME:
             host = min(distances, key=lambda each: distances[each])
             changed[host] = united(changed[host], replace(piece, score=0))
-            changed[piece] = replace(piece, score=min(piece.score, _PIECE), is_glimpse=True)
+            changed[piece] = replace(piece, is_glimpse=True)
     return [*changed.values()]
 
 

@@ -78,7 +78,7 @@ class Summary:
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
         """A piece of somebody gets no figure, nor does what splits off for instants, or briefly without landmarks."""
-        if self.belonging > 0:
+        if self.belonging > 0 and not self.has_landmarks:
             return True
         seconds = sum(last.time - first.time for first, last in self.runs)
         hosts = [others[key] for key in self.contacts if key in others and others[key].has_landmarks]

@@ -95,11 +95,11 @@ def _with_open_eyes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     """Eyes are open unless they are much narrower than at other times. Their shape at rest must not show."""
 
     def judged(person: Detection) -> Detection:
-        seen = [Head(*np.array(each.head)).eyes for _, each in _track_of(person, 0, near) if has_face(each)]
-        if person.head is None or not has_face(person) or not seen:
+        if person.head is None or not has_face(person):
             return person
         head = Head(*person.head.tolist())
-        eyes = np.interp(np.percentile(seen, 90) - head.eyes, _CLOSING, (0.99, 0))
+        seen = [Head(*np.array(each.head)).eyes for _, each in _track_of(person, 0, near) if has_face(each)]
+        eyes = np.interp(np.percentile(seen or [head.eyes], 90) - head.eyes, _CLOSING, (0.99, 0))
         return replace(person, head=np.array(head._replace(eyes=float(eyes)), np.float32))
 
     return replace(keyframe, detections=tuple(map(judged, keyframe.detections)))
@@ -165,7 +165,7 @@ def _jump(person: Detection, last: Detection | None, flow: Float32Array | None, 
         return 0.0
     if last is None or flow is None or not last.silhouette.any():
         return _JUMPS[1]
-    now, last = (replace(each, cells=each.as_drawn().silhouette.view(np.uint8)) for each in (person, last))
+    now, last = (replace(each, cells=each.as_drawn(is_whole=True).silhouette.view(np.uint8)) for each in (person, last))
     pairs = ((shared_cells(now, each), now.cells.sum() + each.cells.sum()) for each in (last, moved(last, flow, grid)))
     return 1 - max(shared / max(1, int(both) - shared) for shared, both in pairs)
 

@@ -66,7 +66,7 @@ class Dissolve:
 def _mixed(now: _Frame, last: _Frame, flow: Float32Array) -> _Frame:
     """Start and continue dissolves in the picture of a frame. flow: (h, w, 2), to the last one."""
     # What was visible a frame ago may be somebody who was missed.
-    is_free = cv2.min(now.hidden, warped(last.hidden, flow)) == 255
+    is_free = ~imaging.dilate(cv2.min(now.hidden, warped(last.hidden, flow)) < 255, 1.5)
     speeds, size = _speeds(now, last, flow), now.shown.shape
     before = np.maximum(warped(last.rest, flow), _jumps(now, last, flow, is_free, speeds))
     rest = (before - np.float32((now.time - last.time) / _SECONDS) - speeds / (_STRIDE * min(speeds.shape))).clip(0)
@@ -123,16 +123,19 @@ def _pairs(people: Sequence[Silhouette], earlier: Sequence[Silhouette]) -> Itera
 
 
 def _speeds(now: _Frame, last: _Frame, flow: Float32Array) -> Float32Array:
-    """(h, w), the fastest motion of flow, figures and keypoints. Flow alone misses what is small or fast."""
+    """(h, w), the fastest motion of flow, figures and landmarks. Flow alone misses what is small or fast."""
     speeds = cv2.magnitude(*cv2.split(flow))
     for person, before in _pairs(now.people, last.people):
         (box, width), (earlier, _) = _place(person, speeds.shape), _place(before, speeds.shape)
         # Opposite sides of a box move together, unless it only grows or shrinks.
         shift = np.hypot(*np.median([*(box - earlier).reshape(2, 2), (0, 0)], 0))
-        steps = [(box, shift), (earlier, shift)]
+        steps, scale = [(box, shift), (earlier, shift)], len(speeds) / person.grid[0]
+        if person.head is not None and before.head is not None:
+            head = np.tile(person.head[:2], 2) + TALL * person.head[2] * np.array([-1, -1, 1, 1])
+            steps.append((scale * head, scale * np.hypot(*(person.head - before.head)[:2])))
         if person.keypoints is not None and before.keypoints is not None:
             pairs = np.stack([person.keypoints, with_sides_of(before.keypoints, person.keypoints)], 1)
-            ends = pairs[pairs[..., 2].min(1) >= VISIBLE, :, :2] * len(speeds) / person.grid[0]
+            ends = pairs[pairs[..., 2].min(1) >= VISIBLE, :, :2] * scale
             steps += zip(np.sort(ends, 1).reshape(-1, 4), np.hypot(*(ends[:, 0] - ends[:, 1]).T), strict=True)
         for place, step in (each for each in steps if each[1] >= 1):
             near = speeds[_around(place, round(width))]

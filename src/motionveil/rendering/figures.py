@@ -282,7 +282,7 @@ def _body(
             arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
             shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        _add_trousers(colours, cloth.waist, outfit, window)
+        _add_trousers(colours, cloth.waist, size / window.scale, outfit, window)
     if pose.sides:
         # Limbs without joints stay as the silhouette has them.
         unseen = [_LEG] * any(side.seen < 3 for side in pose.sides)
@@ -342,9 +342,11 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
     return above
 
 
-def _add_trousers(colours: UInt8Array, waist: Waist, outfit: Outfit, window: Window) -> None:
-    """Paint trousers below a straight waist."""
-    share = waist.share
+def _add_trousers(colours: UInt8Array, waist: Waist, size: float, outfit: Outfit, window: Window) -> None:
+    """Paint trousers below a straight waist. size: the root of the area of the figure, in cells."""
+    # Legs are below a trunk, or else stretched out far from it. Other patches of that part are errors.
+    trust = np.interp(max(direction(waist.axis).imag, abs(waist.axis) / size), (0.7, 0.85), (0, 1))
+    share = waist.share if waist.share > 0.95 else float(trust) * waist.share
     # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
     upper, lower = (
         [np.interp(share, limits, pair) for pair in zip(*outfit, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))

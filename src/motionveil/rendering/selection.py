@@ -349,8 +349,9 @@ def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, ...]) -> Subject:
         )
     pick.check_inside(size)
     column, row = int(pick.x * frame.grid[1] / size[1]), int(pick.y * frame.grid[0] / size[0])
-    cells = {each: int(each.views[0].within((column, row, column + 1, row + 1))[0, 0]) for each in frame.subjects}
-    found = sorted((each for each in cells if cells[each]), key=lambda each: cells[each] == FRINGE)
+    cell = column, row, column + 1, row + 1
+    found = [each for each in frame.subjects if each.views[0].within(cell).any()]
+    found.sort(key=lambda each: not each.views[0].silhouette_in(cell).any())
     if not found:
         raise OptionError(
             f"nobody was found at {pick.x:g},{pick.y:g} at {pick.time:.2f} s; choose a point in the middle of a person"

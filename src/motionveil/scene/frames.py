@@ -66,9 +66,10 @@ class Subject:
         box = grown(self.box, 2, grid)
         if box is None or sum(self.weights) < 0.5:
             return None
-        drawn = (view.without_guesses().as_drawn().within(box) for view in self.views)
+        is_whole = {*parts} >= {*range(1, FRINGE)}
+        drawn = (view.without_guesses().as_drawn(is_whole=is_whole).within(box) for view in self.views)
         cells = [each * has_values(each, parts) for each in drawn]
-        if not {*parts} >= {*range(1, FRINGE)}:
+        if not is_whole:
             marked = self._marked(box, parts)
             cells = [np.where(each, each, marked) for each in cells]
         first, last = ((each > 0).view(np.uint8) for each in (cells[0], cells[-1]))

@@ -22,8 +22,8 @@ AREA, MANUAL = "area", "manual"
 """Labels of the rectangles and the masks that a user has added. They are always hidden."""
 FRINGE = len(BODY_PARTS) + 1
 """Among the cells of a detection: one that may belong to it. It is covered, but not drawn, and never left visible."""
-UNDRAWN = 16
-"""Added to the value of a part: the cell is covered as that part, but the figure leaves it out."""
+UNDRAWN, UNSEEN = 16, 32
+"""Added to a part, where figure and detection differ: a part that is not drawn, and fringe that is drawn as one."""
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
 """The values of the cells of a head."""
 _GRID_SIDE = 360
@@ -82,7 +82,7 @@ class Detection:
     @property
     def silhouette(self) -> Mask:
         """(h, w), its cells without the fringe."""
-        return np.asarray((self.cells > 0) & (self.cells != FRINGE))
+        return np.asarray((self.cells > 0) & (self.cells != FRINGE) & (self.cells < UNSEEN))
 
     @property
     def has_joints(self) -> bool:
@@ -112,12 +112,15 @@ class Detection:
         """(h, w), its silhouette in any box."""
         return has_values(self.within(box), range(1, FRINGE))
 
-    def as_drawn(self) -> Detection:
-        """A copy with the parts that its figure has: none that is `UNDRAWN`, and only the hand in a lone hand."""
-        names = np.minimum(np.arange(256), FRINGE).astype(np.uint8)
-        if self.is_hand:
-            kept = () if self.head is None else HEAD
-            names[[each for each in range(1, FRINGE) if each not in kept]] = 1 + BODY_PARTS.index("hand")
+    def as_drawn(self, *, is_whole: bool = False) -> Detection:
+        """A copy with the parts that its figure has: a lone hand is a hand, whatever the networks call its cells.
+
+        is_whole: whether all parts are drawn. Only then do `UNDRAWN` and `UNSEEN` count.
+        """
+        names, kept = np.minimum(np.arange(256), FRINGE).astype(np.uint8), () if self.head is None else HEAD
+        for part in range(1, FRINGE):
+            name = 1 + BODY_PARTS.index("hand") if self.is_hand and part not in kept else part
+            names[[part, part + (UNSEEN if is_whole else UNDRAWN)]] = name
         return replace(self, cells=cv2.LUT(self.cells, names))
 
     def shifted(self, x: float, y: float) -> Detection:
@@ -222,10 +225,10 @@ def joined_spans(spans: Iterable[tuple[float, float]], gap: float) -> tuple[tupl
 
 
 def has_values(cells: UInt8Array, values: Iterable[int]) -> Mask:
-    """Where cells (h, w) have one of these values, drawn or not; ten times as fast as `numpy.isin`."""
+    """Where cells (h, w) have one of these values, however they are drawn; ten times as fast as `numpy.isin`."""
     table = np.zeros(256, np.uint8)
     table[[*values]] = 1
-    table[UNDRAWN + 1 : UNDRAWN + FRINGE] = table[1:FRINGE]
+    table[UNDRAWN + 1 : UNDRAWN + FRINGE], table[UNSEEN + 1 : UNSEEN + FRINGE] = table[1:FRINGE], table[FRINGE]
     return np.asarray(cv2.LUT(cells, table)).view(bool)
 
 
