@@ -117,6 +117,8 @@ class Detection:
 
         is_whole: whether all parts are drawn. Only then do `UNDRAWN` and `UNSEEN` count.
         """
+        if not self.is_hand and self.cells.max() <= FRINGE:
+            return self
         names, kept = np.minimum(np.arange(256), FRINGE).astype(np.uint8), () if self.head is None else HEAD
         for part in range(1, FRINGE):
             name = 1 + BODY_PARTS.index("hand") if self.is_hand and part not in kept else part
