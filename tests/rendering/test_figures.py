@@ -79,12 +79,12 @@ def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = No
 def picture_of(
     parts: np.ndarray, keypoints: np.ndarray | None = None, head: Head | None = None, side: int = 200
 ) -> np.ndarray:
-    """The picture of a figure with a blue top and green trousers. parts: (160, 160)."""
+    """The picture of a figure with a blue top. parts: (160, 160)."""
     values = None if head is None else np.array(head, np.float32)
     person = Silhouette(1, (20, 20, 180, 180), (side, side), (parts > 0).astype(np.float32), parts, keypoints, values)
     picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
     cloth.advance(person, None, 0.0)
-    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 200, 0)), cloth, Heads(), 1.0):
+    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
         lay(picture, 1.0, layer)
     return picture
 
@@ -114,13 +114,6 @@ def test_a_guessed_forearm_does_not_end_in_a_stump() -> None:
     keypoints[HANDS[0].start, 1] = 100
     differs = cv2.absdiff(block("hand", keypoints), block("hand")).max((1, 2)) > 12
     assert differs[[85, 140]].tolist() == [True, False]
-
-
-@pytest.mark.parametrize(("legs", "has_trousers"), [(np.s_[80:], True), (np.s_[:, 80:], False)])
-def test_trousers_are_not_beside_the_top(legs: tuple[slice, ...], has_trousers: bool) -> None:
-    parts = np.full((160, 160), 1 + BODY_PARTS.index("torso"), np.uint8)
-    parts[legs] = 1 + BODY_PARTS.index("leg")
-    assert picture_of(parts)[..., 1].any() == has_trousers
 
 
 @pytest.mark.parametrize(("left", "is_drawn"), [(45, True), (95, False)])

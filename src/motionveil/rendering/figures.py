@@ -47,7 +47,7 @@ _SHOES = (48, 44, 44)
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
-_NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to be trusted
+_NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _LOOSE = 0.25  # share of a body from which a piece is drawn although no bone leads to it
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
@@ -281,9 +281,8 @@ def _body(
             chest = complex(head.x, head.y + 3 * head.radius)
             arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
             shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
-    trust = float(np.interp(size / window.scale / min(person.grid), _NEAR, (1, 0)))  # in the parts
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        _add_trousers(colours, cloth.waist, trust, outfit, window)
+        _add_trousers(colours, cloth.waist, outfit, window)
     if pose.sides:
         # Limbs without joints stay as the silhouette has them.
         unseen = [_LEG] * any(side.seen < 3 for side in pose.sides)
@@ -300,7 +299,7 @@ def _body(
         shape = cv2.subtract(shape, cv2.min(_around_fingers(hands, shape, window), skin))
     if pose.head is None and not hands:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
-        hair *= np.float32(trust)
+        hair *= np.float32(np.interp(size / window.scale / min(person.grid), _NEAR, (1, 0)))
         if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
             hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
         colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
@@ -343,11 +342,9 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
     return above
 
 
-def _add_trousers(colours: UInt8Array, waist: Waist, trust: float, outfit: Outfit, window: Window) -> None:
-    """Paint trousers below a straight waist. trust: in the parts, from 0 to 1."""
-    # In close-ups, legs count only below the rest.
-    trust = max(trust, float(np.interp(direction(waist.axis).imag, (0.75, 0.9), (0, 1))))
-    share = waist.share if waist.share > 0.95 else trust * waist.share
+def _add_trousers(colours: UInt8Array, waist: Waist, outfit: Outfit, window: Window) -> None:
+    """Paint trousers below a straight waist."""
+    share = waist.share
     # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
     upper, lower = (
         [np.interp(share, limits, pair) for pair in zip(*outfit, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))
