@@ -314,7 +314,7 @@ def _without_twitch(head: Head, track: Sequence[_Witness], index: int) -> Head:
         if min(angle(head, one), angle(head, two)) < _TWITCH:
             break
         if angle(one, two) < _TWITCH:
-            return Head(*head[:3], *np.add(one[3:8], two[3:8]) / 2, *head[8:])
+            return Head._make([*head[:3], *np.add(one[3:8], two[3:8]) / 2, *head[8:]])
     return head
 
 
