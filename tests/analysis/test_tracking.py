@@ -187,3 +187,9 @@ def test_the_cover_of_somebody_indistinct_follows_a_pan() -> None:
 def test_somebody_indistinct_leaves_no_endless_trail() -> None:
     first, *parts = (Detection(left, 20, np.ones((10, 10), np.uint8), 0.9) for left in range(0, 101, 5))
     assert after_indistinct(first, parts, changed=np.ones((120, 120), bool)).left >= 80
+
+
+def test_a_piece_that_splits_off_once_does_not_wait_to_take_over_its_host() -> None:
+    piece = replace(person(40, 0.5), cells=np.ones((40, 30), np.uint8))
+    frames = [(person(40, 0),), (person(40, 0), piece), (person(40, 0),), (person(40, 0),), (person(40, 0.8),)]
+    assert tracked(frames, Tuning())[-1].detections[0].track == 1

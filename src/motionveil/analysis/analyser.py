@@ -22,6 +22,7 @@ from .close_ups import has_close_ups, with_close_ups
 from .completion import completed
 from .exposure import brightened, gain_of
 from .gaps import carried
+from .groups import regrouped
 from .keyframes import (
     Change,
     Frame,
@@ -219,15 +220,16 @@ class Analyser:
         """Add landmarks. Where that fails, DINOv2 corrects owners or outlines, and it is tried again."""
         assert self.people is not None and self.landmarks is not None  # noqa: PT018
         finder = Finder.of(image, self.landmarks)
-        people = with_limbs(with_landmarks(found, finder), opinion.grid)
+        people, look = with_limbs(with_landmarks(found, finder), opinion.grid), partial(self.people.owners, image)
         if not has_close_ups(people, opinion):
-            people = finder.with_missed_hands(completed(people, partial(self.people.owners, image), finder))
+            people = finder.with_missed_hands(regrouped(completed(people, look, finder), look, finder))
             return [finder.with_profile(each) if each.head is None else each for each in people]
-        quick, owners = self.people.owners(image)
+        quick, owners = look()
         faces = (each.head for each in people if each.head is not None and has_face(each))
         if (corrected := reassigned(found, owners, opinion.grid, faces)) != found:
             people = with_limbs(with_landmarks(corrected, finder), opinion.grid)
-        people = finder.with_missed_hands(with_close_ups(people, opinion.refreshed(quick), owners))
+        people = regrouped(with_close_ups(people, opinion.refreshed(quick), owners), look, finder)
+        people = finder.with_missed_hands(people)
         people = [each if has_face(each) else finder.with_profile(each) for each in people]
         return with_pieces(people, owners, opinion.grid)
 

@@ -130,10 +130,12 @@ class PeopleFinder:
         certain = union((each for each in found if each.score >= CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
 
-    def owners(self, frame: UInt8Array, window: Box | None = None) -> tuple[Opinion, OwnerMaps]:
+    def owners(
+        self, frame: UInt8Array, window: Box | None = None, patches: int = _QUICK_PATCHES
+    ) -> tuple[Opinion, OwnerMaps]:
         """What DINOv2 sees of those who are large in a frame, or in a window of it, and who of them is who."""
         left, top, right, bottom = window or whole(grid_of(*frame.shape[:2]))
-        maps, owners = self.classifier.with_owners(_crop(frame, window) if window else frame, _QUICK_PATCHES)
+        maps, owners = self.classifier.with_owners(_crop(frame, window) if window else frame, patches)
         return Opinion.of(maps, (bottom - top, right - left)), owners
 
     def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:

@@ -38,13 +38,13 @@ from ..scene.motion import flow_at
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .heads import FACE_SIZE
-from .plausibility import has_face, share_under, within_frame, without_joints
+from .plausibility import has_face, share_beyond_bones, share_under, within_frame, without_joints
 from .tuning import INSTANT, Tuning
 
 _CONTEXT = 2.0  # seconds before and after
 _NOISE = 2.0  # cells by which landmarks tremble
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
-_FLESH, _UNEXPLAINED = 0.6, (0.1, 0.25)  # in upper arms around bones; the same limits for the silhouette beyond that
+_UNEXPLAINED = 0.1, 0.25  # the same limits for the share of a torso that is far from all bones
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
 _ROLL = 0.7  # least cosine of the angle between them
 _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is far from another
@@ -57,7 +57,6 @@ _FACE = 3.0  # weight of the face network against the pose network, on which way
 _PROFILE = 0.3  # `Head.ahead_z` up to which a head is seen from the side
 _LEGS = 0.3  # least share of legs in a pair of legs
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
-_BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
 _LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
 
 
@@ -161,7 +160,7 @@ def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> flo
         slip = _slip(*shoulders, now.centre - last.centre, keyframe) / reach_of(keypoints)
         steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
     steadiness = min(steadiness, _MISSED / 2) if _has_borrowed_arm(now, keypoints) else steadiness
-    return min(steadiness, float(np.interp(_unexplained(now.person, keypoints), _UNEXPLAINED, (1, -1))))
+    return min(steadiness, float(np.interp(share_beyond_bones(now.person, [_TORSO]), _UNEXPLAINED, (1, -1))))
 
 
 def _has_borrowed_arm(now: _Witness, keypoints: Float32Array) -> bool:
@@ -173,17 +172,6 @@ def _has_borrowed_arm(now: _Witness, keypoints: Float32Array) -> bool:
         if not any(now.person.silhouette_in(each) for each in cells) and any(is_theirs):
             return True
     return False
-
-
-def _unexplained(person: Detection, keypoints: Float32Array) -> float:
-    """The share of somebody's torso that is far from all bones."""
-    step, joints = 1 + max(person.cells.shape) // 32, keypoints[BODY, :2] @ (1, 1j)
-    cells = (np.argwhere(person.cells[::step, ::step] == _TORSO) * step + (person.top, person.left)) @ (1j, 1)
-    starts, ends = (joints.reshape(-1, 2)[each // 2] for each in np.transpose(_BONES))
-    if keypoints[ANKLE : ANKLE + 2, 2].max() < VISIBLE:  # the hips are a guess then, and the torso may go on
-        ends[0] += (ends[0] - starts[0]).mean()
-    bones = np.linspace(np.r_[starts.ravel(), starts[0].mean()], np.r_[ends.ravel(), ends[0].mean()], 10).reshape(-1, 1)
-    return float((abs(bones - cells).min(0) > _FLESH * reach_of(keypoints) + _NOISE).sum() / max(1, len(cells)))
 
 
 def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> Detection:

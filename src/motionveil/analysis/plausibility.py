@@ -9,12 +9,28 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array
-from ..scene.keypoints import BODY, FAINT, HANDS, SHOULDER, VISIBLE, WRIST, Head, reach_of, size_of_hand
+from ..scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    FAINT,
+    HANDS,
+    HIP,
+    KNEE,
+    SHOULDER,
+    VISIBLE,
+    WRIST,
+    Head,
+    reach_of,
+    size_of_hand,
+)
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
 from .heads import with_head
 from .landmarks import hull_of
 
 _HAND = 1 + BODY_PARTS.index("hand")
+_BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
+_FLESH, _NOISE = 0.6, 2.0  # around bones: in upper arms, and in cells by which joints tremble
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
 _AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
 _SURE = 0.85  # confidence from which a wrist overrules a hand
@@ -37,6 +53,19 @@ def share_under(head: Head, person: Detection, parts: Iterable[int] = range(1, F
     """The share of the middle of a head that lies on these parts of somebody."""
     x, y, reach = round(head.x), round(head.y), round(0.7 * head.radius)
     return float(has_values(person.within((x - reach, y - reach, x + reach + 1, y + reach + 1)), parts).mean())
+
+
+def share_beyond_bones(person: Detection, parts: Iterable[int]) -> float:
+    """The share of these parts of somebody with joints that is far from their head and from all bones."""
+    keypoints, step = np.array(person.keypoints), 1 + max(person.cells.shape) // 32
+    cells = (np.argwhere(has_values(person.cells[::step, ::step], parts)) * step + (person.top, person.left)) @ (1j, 1)
+    starts, ends = ((keypoints[BODY, :2] @ (1, 1j)).reshape(-1, 2)[each // 2] for each in np.transpose(_BONES))
+    if keypoints[ANKLE : ANKLE + 2, 2].max() < VISIBLE:  # the hips are a guess then, and the torso may go on
+        ends[0] += (ends[0] - starts[0]).mean()
+    neck, hips = starts[0].mean(), ends[0].mean()
+    head = neck if person.head is None else complex(*person.head[:2])
+    bones = np.linspace(np.r_[starts.ravel(), neck, neck], np.r_[ends.ravel(), hips, head], 10).reshape(-1, 1)
+    return float((abs(bones - cells).min(0) > _FLESH * reach_of(keypoints) + _NOISE).sum() / max(1, len(cells)))
 
 
 def has_face(person: Detection) -> bool:

@@ -65,12 +65,14 @@ class Tracker:
             least = self._tuning.sliver * np.count_nonzero(lost.expected.cells)
             if host is None or host.label != lost.expected.label or shared_cells(host, lost.expected) < least:
                 self._tracks[key] = replace(lost, is_passed=False)
-            elif are_at_one_depth(lost.length, length_of(host.box)):
+            elif not are_at_one_depth(lost.length, length_of(host.box)):
+                self._tracks[key] = replace(lost, is_passed=True)
+            elif lost.is_new and _is_within(lost.expected, host):  # it was a piece of them
+                self._tracks[key] = replace(lost, until=-np.inf)
+            else:
                 place, until = replace(host, track=key, colours=lost.expected.colours), self._tuning.join_seconds
                 self._tracks[key] = replace(lost, expected=place, until=lost.time + until, is_passed=False)
                 hosts.add(host.track)
-            else:
-                self._tracks[key] = replace(lost, is_passed=True)
         for key, each in present.items():
             track, memory = self._tracks.get(key), 1.0 if key in hosts else self._tuning.colour_memory
             if track is not None and track.expected.colours is not None and each.colours is not None:
@@ -123,6 +125,10 @@ class Tracker:
         mask_iou = shared / (np.count_nonzero(detection.cells) + np.count_nonzero(expected.cells) - shared)
         likeness = similarity(detection.colours, expected.colours)
         return float((mask_iou + nearness) / 2 * likeness**self._tuning.colour_weight)
+
+
+def _is_within(piece: Detection, host: Detection) -> bool:
+    return bool(shared_cells(piece, host) > 0.8 * np.count_nonzero(piece.cells))
 
 
 def best_pairs(scores: np.ndarray) -> list[tuple[int, int]]:
