@@ -11,7 +11,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import (
     ANKLE,
@@ -48,11 +48,13 @@ _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "ar
 _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
-_LOOSE = 0.25  # share of a body from which a piece is drawn although no bone leads to it
+_ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
+_LOOSE = 0.6, 0.85  # upper arms by which a piece must reach beyond a body to be drawn in part, and wholly
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
+_LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the most that a silhouette adds to these
 
 
 class Outfit(NamedTuple):
@@ -284,10 +286,7 @@ def _body(
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         _add_trousers(colours, cloth.waist, outfit, window)
     if pose.sides:
-        # Limbs without joints stay as the silhouette has them.
-        unseen = [_LEG] * any(side.seen < 3 for side in pose.sides)
-        unseen += [_ARM, _HAND] * any(not side.opacity for side in pose.sides)
-        shape = _fitted(shape, cv2.dilate(part(unseen), np.ones((int(0.15 * size) | 1,) * 2, np.uint8)), pose, window)
+        shape = _fitted(shape, pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
@@ -355,42 +354,58 @@ def _add_trousers(colours: UInt8Array, waist: Waist, outfit: Outfit, window: Win
         window.fill(colours, [waist.middle + down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j)], lower)
 
 
-def _fitted(shape: UInt8Array, kept: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
-    """A silhouette without bags and forearms, and with whole upper arms and legs.
-
-    kept: what stays in any case. It is painted over.
-    """
-    (one, two), (neck, hips), stroke = pose.sides, pose.spine, pose.stroke
-    strokes = [stroke([one.arm[0], 1.14 * neck - 0.14 * hips, two.arm[0]], [0.22] * 3)]
-    strokes.append(stroke([0.8 * neck + 0.2 * hips, hips], (0.5, 0.5)))
-    if max(one.seen, two.seen) < 2:  # the hips are a guess then, and the torso may go on
-        strokes.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
-    for side in pose.sides:
-        radii = (0.42, 0.46, 0.34, 0.25, 0.22, 0.2) if side.seen > 2 else (0.42, 0.55, *[0.7] * 4)
-        strokes.append(stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], *side.leg], radii))
-        strokes.append(stroke(side.arm[:2], (0.23, 0.19)) if side.opacity else stroke(side.arm[:2], [0.33] * 2))
+def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+    """A silhouette that follows its bones: without bags, hair and forearms, and with a whole trunk and whole limbs."""
+    (neck, hips), stroke, reach = pose.spine, pose.stroke, pose.reach * window.scale
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
-    window.paint(kept, (stroke(each.arm, [0.33] * 4) for each in pose.sides if not each.opacity))
-    envelope = window.paint(kept, [*(stroke(arm[1:], (0.3, 0.35, 0.45), 0) for arm in arms), *strokes])
+    room = [stroke(side.arm[:2], (0.23, 0.19) if side.opacity else (0.28, 0.26)) for side in pose.sides]
+    room += (stroke(side.leg, _LEG_ROOM if side.seen > 2 else (0.5, *[0.7] * 4)) for side in pose.sides)
+    if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then, and the torso may go on
+        room.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
+    trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm[1:], (0.3, 0.35, 0.45)) for arm in arms)
+    envelope = window.paint(trunk.copy(), room)
+    loose = _far_reaching((shape > 127) & ((envelope | forearms) < 128), distance_transform(envelope < 128) / reach)
+    # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
+    core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, 0.75)))
+    body = blurred(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
+    body = cv2.max(cv2.min(cv2.addWeighted(body, 4, body, 0, -384), envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
-    shape = cv2.max(shape, legs) if cv2.mean(shape, legs)[0] > 255 / 3 else shape
-    # The less the joints explain, the less is removed. A threshold would make wide clothes come and go.
-    explained = cv2.min(shape, window.paint(envelope.copy(), (stroke(arm[1:], [0.33] * 3) for arm in arms)))
-    share = cv2.sumElems(explained)[0] / (cv2.sumElems(shape)[0] + 1)
-    if room := np.interp(share, (0.5, 0.65, 0.85), (3, 0.5, 0)) * pose.reach * window.scale:
-        envelope[distance_transform(envelope < 128) < room] = 255
-    sleeves = (stroke([0.85 * arm[0] + 0.15 * arm[1], arm[1]], (0.18, 0.17)) for arm in arms)
-    shape = window.paint(cv2.min(shape, envelope), sleeves)
-    # A piece that has no bone in it would float beside the body.
-    bones = [
-        stroke([neck, hips], (0.3, 0.3)),
-        *(stroke(each.leg[: max(2, each.seen)], _LEG_RADII) for each in pose.sides),
-    ]
-    pieces = components(shape > 76)
-    is_held = np.bincount(pieces[window.mask(bones) > 0], minlength=pieces.max() + 1) > 0
-    is_held |= np.bincount(pieces.ravel()) > _LOOSE * np.count_nonzero(pieces)
-    return shape * is_held[pieces]
+    body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
+    inner = 0.85 * neck + 0.15 * hips
+    return window.paint(
+        body, (stroke([inner, 0.85 * one + 0.15 * two, two], (0.18, 0.18, 0.17)) for one, two, *_ in arms)
+    )
+
+
+def _trunk(pose: _Pose, width: float = 1.0) -> Iterator[Stroke]:
+    """Yield the strokes of the widest trunk, or of one with a share of its width."""
+    (one, two), (neck, hips) = pose.sides, pose.spine
+    yield pose.stroke([one.arm[0], 1.14 * neck - 0.14 * hips, two.arm[0]], [0.22 * width] * 3)
+    yield pose.stroke([0.8 * neck + 0.2 * hips, hips], [0.45 * width] * 2)
+    for side in pose.sides:
+        yield pose.stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], side.leg[0]], (0.4 * width, 0.42 * width))
+
+
+def _far_reaching(mask: Mask, distances: Float32Array) -> UInt8Array:
+    """The pieces of a mask (h, w) that reach far from a body: limbs that the joints lack. The others are bags or hair.
+
+    distances: from that body, in lengths of an upper arm. A threshold would make pieces come and go, so they grow.
+    """
+    pieces = components(mask)
+    farthest, nearest = np.zeros(pieces.max() + 1), np.full(pieces.max() + 1, np.inf)
+    np.maximum.at(farthest, pieces[mask], distances[mask])
+    np.minimum.at(nearest, pieces[mask], distances[mask])
+    lengths = np.interp(farthest, _LOOSE, (0, 1)) * farthest * (nearest < 0.2)
+    return dilate(mask & (distances <= lengths[pieces]), 1) * np.uint8(255)
+
+
+def _hulls(shape: UInt8Array) -> UInt8Array:
+    """The convex hull of each piece of a shape."""
+    outlines = cv2.findContours((shape > 127).view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
+    for each in outlines:
+        cv2.fillConvexPoly(shape, cv2.convexHull(each), 255)
+    return shape
 
 
 def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> None:
