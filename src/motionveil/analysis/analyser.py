@@ -19,7 +19,7 @@ from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, unio
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
-from .completion import completed
+from .completion import completed, with_lost_bodies
 from .exposure import brightened, gain_of
 from .gaps import carried
 from .groups import regrouped
@@ -142,10 +142,12 @@ class Analyser:
         grid, flow = (len(look.owners), look.owners.shape[1]), displacements(_flows(steps))[1][0]
         if not (lost := [moved for each in traces if (moved := each.moved(flow, grid)).is_lost(people)]):
             return look
-        finder = Finder.of(look.frame.bright, self.landmarks)
+        finder = Finder.of(image := look.frame.bright, self.landmarks)
         people, picture = followed(people, lost, finder), imaging.resize_image(finder.image, grid)
-        people = [each if each.colours is not None else with_colours(each, picture) for each in people]
         lost = [each for each in lost if each.is_body and each.is_lost(people)]
+        if self.people is not None:
+            people = with_lost_bodies(people, (each.points for each in lost), partial(self.people.owners, image), grid)
+        people = [each if each.colours is not None else with_colours(each, picture) for each in people]
         return _Look(look.frame, look.opinion, (*people, *things), owners_of(people, grid), lost)
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:

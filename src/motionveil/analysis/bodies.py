@@ -44,7 +44,7 @@ _SIDE = 9.0  # of the square around a body, in upper arms
 _REACH = 8  # least length of an upper arm, in pixels
 _SCORE = 0.45  # of somebody whom only the pose network sees: too low to make a track convincing
 _ARM, _LEG = (SHOULDER, ELBOW, WRIST, INDEX), (HIP, KNEE, ANKLE, TOE)
-_TRUNK = [SHOULDER, SHOULDER + 1, HIP + 1, HIP]
+TRUNK = [SHOULDER, SHOULDER + 1, HIP + 1, HIP]
 
 
 class Trace(NamedTuple):
@@ -67,7 +67,7 @@ class Trace(NamedTuple):
         others = (each.points for each in traces_of(people, self.time) if each.is_body == self.is_body)
         if not self.is_body:
             return not any(is_same_hand(self.points, each) for each in others)
-        return all(np.linalg.norm((each - self.points)[_TRUNK, :2].mean(0)) > reach_of(self.points) for each in others)
+        return all(np.linalg.norm((each - self.points)[TRUNK, :2].mean(0)) > reach_of(self.points) for each in others)
 
 
 def traces_of(people: Iterable[Detection], time: float) -> list[Trace]:
@@ -136,7 +136,7 @@ def _share_in(person: Detection, mask: Mask) -> float:
 def _parts(keypoints: Float32Array, head: Float32Array, grid: tuple[int, int]) -> UInt8Array:
     """(rows, columns), the part whose bone is nearest to each cell."""
     bones, points = np.zeros(grid, np.uint8), np.rint(keypoints[:, :2]).astype(np.int32)
-    cv2.fillConvexPoly(bones, points[_TRUNK], 1 + BODY_PARTS.index("torso"))
+    cv2.fillConvexPoly(bones, points[TRUNK], 1 + BODY_PARTS.index("torso"))
     for (name, chain), side in product({"leg": _LEG, "arm": _ARM[:3], "hand": _ARM[2:]}.items(), (0, 1)):
         cv2.polylines(bones, [points[np.add(chain, side)]], False, 1 + BODY_PARTS.index(name))
     cv2.circle(bones, (round(head[0]), round(head[1])), round(1.2 * head[2]), 1 + BODY_PARTS.index("cheek"), cv2.FILLED)

@@ -5,17 +5,19 @@ DINOv2 looks at them closely. It only adds to the cover, as it can miss somebody
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import reduce
 
 import numpy as np
 
 from .. import imaging
-from .._core.types import Mask
+from .._core.types import Float32Array, Mask
 from ..networks.dinov2 import OwnerMaps
-from ..scene.keypoints import Head
+from ..scene.keypoints import Head, reach_of
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, has_values, slices, union, united
+from ..scene.scene import FRINGE, HEAD, Box, Detection, cropped, has_values, shared_cells, slices, union, united
+from .bodies import TRUNK
 from .close_ups import has_sure_joints
 from .landmarks import Finder
 from .opinion import Opinion
@@ -28,6 +30,8 @@ _MOST = 3  # looks in a frame
 _RIM = 0.03  # by which DINOv2 errs at outlines, relative to its window
 _GAIN = 1.15  # factor by which a silhouette must grow, for the pose network to try again
 _HAND, _AROUND = 0.35, 0.25  # the longest lone hand, and the room around it for a look, relative to the short side
+_REACHES = 0.7, 4.5  # half the sides of the place of a lost trunk, and of the window around it, in upper arms
+_CLEAR, _CORE = 0.88, 0.3  # probability that DINOv2 must reach there, and on how much, in squares of an upper arm
 Look = Callable[[Box], tuple[Opinion, OwnerMaps]]  # what DINOv2 sees in a window of the frame
 
 
@@ -48,6 +52,29 @@ def completed(found: Sequence[Detection], look: Look, finder: Finder) -> list[De
     for hand in [each for each in found if _is_lone_hand(each, finder.grid)][:1]:
         window = grown(hand.box, round(_AROUND * min(finder.grid)), finder.grid) or hand.box
         people += _missed(union(people, finder.grid)[slices(window)], window, *look(window))
+    return people
+
+
+def with_lost_bodies(
+    found: Sequence[Detection], bodies: Iterable[Float32Array], look: Look, grid: tuple[int, int]
+) -> list[Detection]:
+    """Add those whom DINOv2 sees clearly where joints (22, 4) were a moment ago, and nobody is now.
+
+    The other networks lose people in a somersault or against the light. Joints rule out things that resemble people.
+    """
+    people, spent = [*found], 0
+    for joints in sorted(bodies, key=reach_of, reverse=True):
+        (x, y), reach = np.rint(joints[TRUNK, :2].mean(0)).astype(int).tolist(), reach_of(joints)
+        place, window = (grown((x, y, x + 1, y + 1), round(each * reach), grid) for each in _REACHES)
+        sure = [each for each in people if each.score >= _SCORES[0]]
+        if spent == _MOST or place is None or window is None or any(each.silhouette_in(place).any() for each in sure):
+            continue
+        spent, (opinion, owners) = spent + 1, look(window)
+        for new in _missed(union(sure, grid)[slices(window)], window, opinion, owners):
+            is_clear = new.silhouette_in(window) & (opinion.person >= _CLEAR)
+            if is_clear.sum() > _CORE * reach**2:
+                pieces = [each for each in people if each not in sure and shared_cells(each, new)]
+                people = [*(each for each in people if each not in pieces), reduce(united, pieces, new)]
     return people
 
 

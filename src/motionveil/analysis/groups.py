@@ -10,13 +10,15 @@ from dataclasses import replace
 
 import numpy as np
 
+from .. import imaging
 from ..networks.dinov2 import OwnerMaps
 from ..scene.keypoints import Head
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, Box, Detection, area, cropped, shared_cells, united
+from ..scene.scene import FRINGE, Box, Detection, area, cropped, has_values, intersection, shared_cells, slices, united
 from .close_ups import has_sure_joints, is_close_up
-from .instances import View, shared_out
+from .instances import DETAILS, View, shared_out
 from .landmarks import Finder
+from .merging import with_landmarks_in
 from .opinion import Opinion
 from .plausibility import has_face, share_beyond_bones
 
@@ -26,7 +28,7 @@ _PIXELS = 20  # least root of the area of somebody who gets a look
 _SCORE = 0.3  # their least score: so close, DINOv2 takes almost anything for a person
 _ROOM = 0.3  # around a group, relative to that root
 _STRAY = 0.06  # share of a silhouette beyond its bones from which it may show somebody else
-_SAME = 0.92, 0.8  # IoU of two silhouettes below which the pose network tries again: if it has failed, and if not
+_SAME, _ALIKE = 0.8, 0.92  # IoU of two silhouettes below which the pose network tries again, after success and failure
 Look = Callable[[Box, int], tuple[Opinion, OwnerMaps]]  # what DINOv2 sees in a window, with so many patches
 
 
@@ -76,30 +78,56 @@ def _is_judged(person: Detection, window: Box, patch: float) -> bool:
 
 def _redrawn(people: Sequence[Detection], members: Collection[int], view: View, finder: Finder) -> list[Detection]:
     """The people in a frame after a look, followed by those whom it has added."""
-    window, cells, changed = view.window, view.cells_of(people), [*people]
-    parts, masks = np.where(cells, cells, view.opinion.parts), shared_out(people, members, view)
-    for index, mask in masks.items():
-        donor = max(people, key=lambda each: (each.silhouette_in(window) & mask).sum())
-        if (new := cropped(parts * mask, window, donor.score)) is None:
+    near = [each for each in people if intersection(each.box, view.window)]
+    indices, parts, changed = [people.index(each) for each in near], view.parts_of(near), [*people]
+    masks = shared_out(near, [indices.index(each) for each in members], view)
+    sources = dict[int, Detection]()  # for each silhouette that was redrawn, the detection that it comes from
+    for key, mask in masks.items():
+        donor = max(near, key=lambda each: (each.silhouette_in(view.window) & mask).sum())
+        if (new := cropped(parts * mask, view.window, donor.score)) is None:
             continue
-        if index >= len(people):
-            changed.append(new)
-        elif index in members:
-            changed[index] = replace(united(people[index], new), left=new.left, top=new.top, cells=new.cells)
+        if key >= len(near):
+            sources[len(changed)] = donor
+            changed.append(replace(new, is_glimpse=not view.has_head(mask)))
+        elif indices[key] in members:
+            sources[indices[key]], changed[indices[key]] = near[key], _with_silhouette(near[key], new, view.window)
         else:
-            changed[index] = united(people[index], replace(new, score=0))
+            changed[indices[key]] = united(near[key], replace(new, score=0))
+    for index in (each for each in members if indices.index(each) not in masks):
+        changed[index] = replace(people[index], is_glimpse=True)
     # Until the fringe is added, the box of a silhouette tells the pose network whom to look at.
-    for index, person in enumerate(changed):
-        if index >= len(people) or (index in members and _has_changed(people[index], person, window)):
-            face = Head(*np.array(person.head).tolist()) if has_face(person) else None
-            others = [each for each in changed if each is not person]
-            changed[index] = finder.described(person, face, person.hands, others)
-    for index in members:
-        is_piece = changed[index] is people[index]
-        changed[index] = replace(united(changed[index], people[index].as_fringe()), is_glimpse=is_piece)
+    for index, source in sources.items():
+        changed[index] = _described(changed[index], source, changed, finder)
+    for index, source in sources.items():
+        rest = source if index < len(people) else _nearer_to(changed[index], changed[people.index(source)], source)
+        changed[index] = united(changed[index], rest.as_fringe())
     return changed
 
 
-def _has_changed(before: Detection, now: Detection, window: Box) -> bool:
-    old, new = (each.silhouette_in(window) for each in (before, now))
-    return bool((old & new).sum() < _SAME[before.has_joints] * (old | new).sum())
+def _with_silhouette(person: Detection, new: Detection, window: Box) -> Detection:
+    """Somebody with a new silhouette in a window, and without a fringe."""
+    outside = person.cells * person.silhouette
+    outside[slices(intersection(window, person.box) or person.box, person.box)] = 0
+    new = united(new, cropped(outside, person.box, 0) or new)
+    return replace(person, left=new.left, top=new.top, cells=new.cells, score=max(person.score, new.score))
+
+
+def _described(person: Detection, source: Detection, people: Sequence[Detection], finder: Finder) -> Detection:
+    """Somebody whose silhouette was redrawn from a source, with joints and a head that fit it."""
+    shared = int((person.silhouette & source.silhouette_in(person.box)).sum())
+    if shared >= (_SAME if person.has_joints else _ALIKE) * (_size(person) ** 2 + _size(source) ** 2 - shared):
+        return person
+    face = Head(*np.array(person.head).tolist()) if has_face(person) else None
+    new = finder.described(person, face, person.hands, [each for each in people if each is not person])
+    new = united(new, replace(person, cells=person.cells * has_values(person.cells, DETAILS)))
+    # If the pose network fails now, what it found before goes to the person on whom it lies.
+    old = with_landmarks_in(person, source, person.silhouette_in(source.box))
+    if old.has_joints and not new.has_joints and person.keypoints is source.keypoints:
+        new = replace(new, keypoints=source.keypoints)
+    return replace(new, head=old.head) if new.head is None and not has_face(old) else new
+
+
+def _nearer_to(person: Detection, other: Detection, both: Detection) -> Detection:
+    """Those cells of a detection of two people that are nearer to the first."""
+    one, two = (imaging.distance_transform(~each.silhouette_in(both.box)) for each in (person, other))
+    return cropped(both.cells * (one <= two), both.box, 0) or person

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from functools import reduce
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from itertools import combinations, product
 from typing import NamedTuple
 
@@ -13,9 +13,10 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.dinov2 import OwnerMaps
-from ..scene.scene import HEAD, Box, Detection, has_values, united
+from ..scene.scene import HEAD, Box, Detection, has_values
 from .opinion import Opinion
-from .plausibility import has_face
+from .ownership import FACE_REACH
+from .plausibility import has_face, share_beyond_bones
 from .tracking import best_pairs
 
 _MODE, _APART, _MIXED = 0.55, 0.8, 0.45  # distances of embeddings: within a mode, to the next, and to a mix of two
@@ -23,7 +24,9 @@ _OTHER = 0.95  # the same, of somebody new from the person in whose silhouette t
 _DENSE = 10  # least number of embeddings in a mode
 _HEAD, _BODY = 2.0, 8.0  # least areas of a head, and of somebody new, in patches
 _IOU = 0.1  # least overlap of an instance with the detection that it replaces
-_HAND = 1 + BODY_PARTS.index("hand")
+_SEEN = 0.65  # least share of a silhouette in which DINOv2 must see somebody to redraw it
+DETAILS = (*HEAD, 1 + BODY_PARTS.index("hand"))
+"""The parts that never leave all silhouettes. They must stay covered if only these are hidden."""
 
 
 class View(NamedTuple):
@@ -34,10 +37,13 @@ class View(NamedTuple):
     opinion: Opinion
     owners: OwnerMaps
 
-    def cells_of(self, people: Sequence[Detection]) -> UInt8Array:
-        """(h, w), the parts of all silhouettes in the window."""
-        everybody = reduce(united, people)
-        return everybody.within(self.window) * everybody.silhouette_in(self.window)
+    def parts_of(self, people: Iterable[Detection]) -> UInt8Array:
+        """(h, w), the part of each cell. Heads and hands prevail, then the segmenter."""
+        parts = np.zeros(self.opinion.grid, np.uint8)
+        for cells in (each.within(self.window) * each.silhouette_in(self.window) for each in people):
+            parts = np.where((parts == 0) | (has_values(cells, DETAILS) & ~has_values(parts, HEAD)), cells, parts)
+        is_head = has_values(self.opinion.parts, HEAD) & ~has_values(parts, DETAILS)
+        return np.where((parts == 0) | is_head, self.opinion.parts, parts)
 
     def has_head(self, mask: Mask) -> bool:
         """Whether there is a head in a mask (h, w)."""
@@ -49,27 +55,28 @@ def shared_out(people: Sequence[Detection], members: Collection[int], view: View
 
     Only members lose cells. One who gets no silhouette is a piece of somebody else.
     """
-    old, cells = [each.silhouette_in(view.window) for each in people], view.cells_of(people)
+    old = [each.silhouette_in(view.window) for each in people]
     faces = [_face_of(each, view.window) & mask for each, mask in zip(people, old, strict=True)]
-    masks = _matched(old, faces, members, view)
-    taken = np.any([np.zeros(cells.shape, bool), *masks.values()], 0)
-    for index, mask in enumerate(old):
+    masks = _matched(people, faces, members, view)
+    taken, kept = np.any([old[0] & False, *masks.values()], 0), dict[int, Mask]()
+    for index, mask in ((index, each) for index, each in enumerate(old) if each.any()):
         host = max(masks, key=lambda each: (masks[each] & mask).sum(), default=index)
         has_own_head = faces[index].any() or (host < len(old) and view.has_head(mask) and view.has_head(old[host]))
-        # DINOv2 can take two for one, or miss somebody.
+        # DINOv2 can take two for one, or miss much of somebody.
         is_second = index not in masks and (people[index].has_joints or has_own_head)
-        if index not in members or is_second or 2 * (mask & taken).sum() < mask.sum():
-            stays = mask
-        elif index in masks:  # heads and hands must stay covered if only these are hidden
-            stays = faces[index] | (mask & ~taken & has_values(cells, [*HEAD, _HAND]))
-        else:
-            continue
-        masks = {key: each & ~stays for key, each in masks.items()} | {index: masks.get(index, stays) | stays}
-    return masks
+        if index not in members or is_second or taken[mask].mean() < _SEEN:
+            kept[index] = mask
+        elif index in masks:
+            kept[index] = faces[index] | (~taken & has_values(people[index].within(view.window), DETAILS))
+    free = ~np.any([taken & False, *kept.values()], 0)
+    return {key: masks.get(key, kept.get(key)) & free | kept.get(key, False) for key in sorted({*masks, *kept})}
 
 
-def _matched(old: Sequence[Mask], faces: Sequence[Mask], members: Collection[int], view: View) -> dict[int, Mask]:
-    """The instances in a view, by the indices of the silhouettes that they replace. See `shared_out`."""
+def _matched(
+    people: Sequence[Detection], faces: Sequence[Mask], members: Collection[int], view: View
+) -> dict[int, Mask]:
+    """The instances in a view, by the indices of the people whose silhouettes they replace. See `shared_out`."""
+    old = [each.silhouette_in(view.window) for each in people]
     instances = _instances(modes := modes_of(view.owners), np.any(old, 0), view)
     ious, on_faces = np.zeros((2, len(instances), len(old)))
     for (row, new), (column, mask) in product(enumerate(instances), enumerate(old)):
@@ -81,11 +88,17 @@ def _matched(old: Sequence[Mask], faces: Sequence[Mask], members: Collection[int
         if (host := int(np.argmax([(instances[row] & each).sum() for each in old]))) in rows:
             new = _attached(instances[row], old[host])
             is_other = np.linalg.norm(modes[row] - modes[rows[host]]) > _OTHER and new.sum() > _BODY * view.patch**2
-            if is_other and host in members and view.has_head(new) and view.has_head(masks[host]):
+            if is_other and host in members and _is_second(new, masks[host], people[host], view):
                 masks[len(old) + row] = new
             else:
                 masks[host] = masks[host] | (new & old[host])
     return masks
+
+
+def _is_second(new: Mask, rest: Mask, host: Detection, view: View) -> bool:
+    """Whether a piece of a silhouette is somebody else: it has a second head, or is far from the bones of its host."""
+    piece = replace(host, left=view.window[0], top=view.window[1], cells=new.view(np.uint8))
+    return view.has_head(rest) and (view.has_head(new) or (host.has_joints and share_beyond_bones(piece, [1]) > 0.5))
 
 
 def modes_of(owners: OwnerMaps) -> list[Float32Array]:
@@ -124,6 +137,6 @@ def _face_of(person: Detection, window: Box) -> Mask:
     """The mask of somebody's face in a window. It keeps its owner, as an error could show it."""
     mask = np.zeros((window[3] - window[1], window[2] - window[0]), np.uint8)
     if person.head is not None and has_face(person):
-        x, y, radius = np.rint(person.head[:3] - (*window[:2], 0)).astype(int).tolist()
-        cv2.circle(mask, (x, y), radius, 1, cv2.FILLED)
+        x, y, radius = (person.head[:3] - (*window[:2], 0)).tolist()
+        cv2.circle(mask, (round(x), round(y)), round(FACE_REACH * radius), 1, cv2.FILLED)
     return mask.view(bool)

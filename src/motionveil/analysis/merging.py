@@ -62,7 +62,7 @@ def _divided(
         return {}
     # The host keeps these cells as fringe, so that doubt about their owner means covered.
     pair = replace(piece, track=lost.track), replace(host, cells=np.where(is_theirs, np.uint8(FRINGE), host.cells))
-    people = [_with_landmarks(each, host, mask) for each, mask in zip(pair, (is_theirs, rest), strict=True)]
+    people = [with_landmarks_in(each, host, mask) for each, mask in zip(pair, (is_theirs, rest), strict=True)]
     # Nobody is divided from their own head.
     if host.has_joints and host.head is not None and any(each.has_joints and each.head is None for each in people):
         return {}
@@ -83,7 +83,7 @@ def _parted(expected: Detection, piece: Detection, rest: Detection) -> dict[int,
     return {piece.track: replace(united(piece, expected.as_fringe()), is_recognised=False), rest.track: rest}
 
 
-def _with_landmarks(person: Detection, host: Detection, mask: Mask) -> Detection:
+def with_landmarks_in(person: Detection, host: Detection, mask: Mask) -> Detection:
     """Give somebody those landmarks of a host that lie in their part (h, w) of its box."""
 
     def are_inside(points: np.ndarray) -> bool:

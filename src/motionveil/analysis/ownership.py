@@ -18,7 +18,7 @@ from .close_ups import is_close_up
 _MODE, _PRIOR = 0.4, 0.3  # squared distances of embeddings: the width of a mode, and the weight of the segmenter
 _SAME = 0.5  # squared distance of the modes of two pieces of one person
 _LEAST = 0.009  # share of the frame from which DINOv2 can judge somebody
-_FACE = 1.4  # radii of a head within which its face lies
+FACE_REACH = 1.4  # radii of a head within which its face lies
 
 
 def reassigned(
@@ -37,7 +37,7 @@ def reassigned(
     is_known, changed = (imaging.resize_map(maps.logits, grid) > 0) & (parts > 0), {}
     is_known &= np.sum([masks[each] for each in costs], 0) < 2  # or the loser's name for the part would be lost
     for x, y, radius in (each[:3].tolist() for each in faces):
-        cv2.circle(is_known.view(np.uint8), (round(x), round(y)), round(_FACE * radius), 0, cv2.FILLED)
+        cv2.circle(is_known.view(np.uint8), (round(x), round(y)), round(FACE_REACH * radius), 0, cv2.FILLED)
     for index, person in enumerate(costs):
         old, mask = person.within(whole(grid)), masks[person]
         cells = np.where(is_known & (best == index) & ~mask, parts, old)

@@ -45,6 +45,7 @@ _LOST_SECONDS = 1.25  # before and after, within which a piece must have been pa
 _EYES_SECONDS = 3.0  # before and after, within which eyes are taken to be open at times
 _CLOSING = 0.35, 0.6  # by which eyes are then narrower as they begin to close, and when they are shut
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
+_BARE = 0.8  # vagueness of a steady shape without any landmarks, below those scores
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 
@@ -174,8 +175,11 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     detections = []
     for person in keyframe.detections:
         track = [each for _, each in _track_of(person, keyframe.time, near) if each.silhouette.any()]
-        jump, score = np.mean([(each.vagueness, each.score) for each in track] or [(0, 0)], 0)
+        values = [(each.vagueness, each.score, each.head is None and each.keypoints is None) for each in track]
+        jump, score, bare = np.mean(values or [(0, 0, 0)], 0)
         vagueness = np.interp(jump, _JUMPS, (0, 1)) * np.interp(score, _SURE, (1, 0.45))
+        # An uncertain shape with neither head nor limbs may be anything, however steady it is.
+        vagueness = max(vagueness, _BARE * bare * np.interp(score, _SURE, (1, 0)))
         detections.append(replace(person, vagueness=round(float(vagueness), 2)))
     return replace(keyframe, detections=tuple(detections))
 
@@ -191,11 +195,6 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
         person = _with_whole_cover(_with_steady_shape(person, track, is_still), track)
-        if all(
-            each.track == person.track or not each.number or not shared_cells(each, person)
-            for each in keyframe.detections
-        ):
-            person = _with_whole_body(person, track)
         if (head := _steady_head(track)) is not None:
             has_its_size = person.head is not None and 1 / GROWTH < person.head[2] / head[2] < GROWTH
             is_borne_out = person.has_joints and person.is_recognised and has_its_size
@@ -232,16 +231,6 @@ def _with_whole_cover(person: Detection, track: Sequence[tuple[float, Detection]
     larger = [(time, each) for time, each in track if not each.is_assumed and np.count_nonzero(each.cells) > least]
     more = (replace(each.as_fringe(), score=0) for each in _nearest(larger) if not person.is_assumed)
     return reduce(united, more, person)
-
-
-def _with_whole_body(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
-    """If joints confirm a much larger body before and after, its silhouette is drawn, as far as it is covered now."""
-    least = _SHRUNK * np.count_nonzero(person.silhouette)
-    larger = [(time, each) for time, each in track if each.has_joints and np.count_nonzero(each.silhouette) > least]
-    if person.is_assumed or not _nearest(larger):
-        return person
-    _, nearest = min(larger, key=lambda each: abs(each[0]))
-    return united(person, replace(person, cells=nearest.within(person.box) * (person.cells > 0)))
 
 
 def _is_at(head: Float32Array, other: Float32Array) -> bool:

@@ -24,6 +24,7 @@ class _Track:
     until: float  # the time up to which it waits
     best: float  # score
     is_new: bool  # whether it was detected only once
+    has_landmarks: bool  # in its last detection
     length: float  # the longest of its recent detections, in cells
     is_passed: bool = False  # whether somebody much nearer hides it, so that the flow there is theirs
 
@@ -67,7 +68,7 @@ class Tracker:
                 self._tracks[key] = replace(lost, is_passed=False)
             elif not are_at_one_depth(lost.length, length_of(host.box)):
                 self._tracks[key] = replace(lost, is_passed=True)
-            elif lost.is_new and _is_within(lost.expected, host):  # it was a piece of them
+            elif lost.is_new and not lost.has_landmarks and _is_within(lost.expected, host):  # it was a piece of them
                 self._tracks[key] = replace(lost, until=-np.inf)
             else:
                 place, until = replace(host, track=key, colours=lost.expected.colours), self._tuning.join_seconds
@@ -80,7 +81,8 @@ class Tracker:
                 each = replace(each, colours=np.sqrt(histogram, dtype=np.float32))
             best = max(each.score, track.best if track else 0.0)
             length = max(length_of(each.box), track.length * 0.5 ** abs(time - track.time) if track else 0.0)
-            self._tracks[key] = _Track(each, time, time + self._tuning.patience, best, track is None, length)
+            until, has_landmarks = time + self._tuning.patience, each.head is not None or each.keypoints is not None
+            self._tracks[key] = _Track(each, time, until, best, track is None, has_landmarks, length)
 
     def _advance(self, keyframe: Keyframe) -> None:
         """Move the tracks to a keyframe, and end those that have waited too long."""

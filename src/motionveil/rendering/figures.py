@@ -49,7 +49,9 @@ _MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
-_LOOSE = 0.6, 0.85  # upper arms by which a piece must reach beyond a body to be drawn in part, and wholly
+# From where to where a piece beyond the bones comes to be drawn: its length in upper arms, that length relative to the
+# root of its area, and its share of the silhouette.
+_FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
@@ -364,11 +366,13 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
         room.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
     trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm[1:], (0.3, 0.35, 0.45)) for arm in arms)
     envelope = window.paint(trunk.copy(), room)
-    loose = _far_reaching((shape > 127) & ((envelope | forearms) < 128), distance_transform(envelope < 128) / reach)
+    rest = (shape > 127) & ((envelope | forearms) < 128)
+    loose = _missed_limbs(rest, distance_transform(envelope < 128), reach, 1 + np.count_nonzero(shape))
     # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
     core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, 0.75)))
     body = blurred(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
-    body = cv2.max(cv2.min(cv2.addWeighted(body, 4, body, 0, -384), envelope), shape & loose)
+    sharp = cv2.addWeighted(body, 4, body, 0, -3 * 128)
+    body = cv2.max(cv2.min(sharp, envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
     body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
@@ -387,17 +391,20 @@ def _trunk(pose: _Pose, width: float = 1.0) -> Iterator[Stroke]:
         yield pose.stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], side.leg[0]], (0.4 * width, 0.42 * width))
 
 
-def _far_reaching(mask: Mask, distances: Float32Array) -> UInt8Array:
-    """The pieces of a mask (h, w) that reach far from a body: limbs that the joints lack. The others are bags or hair.
+def _missed_limbs(rest: Mask, distances: Float32Array, reach: float, area: float) -> UInt8Array:
+    """The pieces of the rest (h, w) of a silhouette that reach far, and are slender or large. Bags and hair do not.
 
-    distances: from that body, in lengths of an upper arm. A threshold would make pieces come and go, so they grow.
+    distances: from the body that joints explain. reach: the length of an upper arm. area: of the whole silhouette.
     """
-    pieces = components(mask)
-    farthest, nearest = np.zeros(pieces.max() + 1), np.full(pieces.max() + 1, np.inf)
-    np.maximum.at(farthest, pieces[mask], distances[mask])
-    np.minimum.at(nearest, pieces[mask], distances[mask])
-    lengths = np.interp(farthest, _LOOSE, (0, 1)) * farthest * (nearest < 0.2)
-    return dilate(mask & (distances <= lengths[pieces]), 1) * np.uint8(255)
+    pieces = components(rest)
+    sizes = np.bincount(pieces.ravel()).clip(1)
+    farthest, nearest = np.zeros(len(sizes)), np.full(len(sizes), np.inf)
+    np.maximum.at(farthest, pieces[rest], distances[rest])
+    np.minimum.at(nearest, pieces[rest], distances[rest])
+    # A threshold would make pieces come and go, so they grow.
+    shares = np.maximum(np.interp(farthest / sizes**0.5, _SLENDER, (0, 1)), np.interp(sizes / area, _LARGE, (0, 1)))
+    lengths = farthest * shares * np.interp(farthest / reach, _FAR, (0, 1)) * (nearest < 0.2 * reach)
+    return dilate(rest & (distances <= lengths[pieces]), 1) * np.uint8(255)
 
 
 def _hulls(shape: UInt8Array) -> UInt8Array:
