@@ -7,14 +7,16 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from motionveil.analysis.completion import Look, completed
+from motionveil.analysis.completion import Look, completed, with_lost_bodies
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.opinion import Opinion
 from motionveil.networks.dinov2 import OwnerMaps
 from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.scene.keypoints import BODY
 from motionveil.scene.scene import FRINGE, Box, Detection, slices, union, whole
 
 from .test_close_ups import LEG, TORSO, opinion_of
+from .test_plausibility import standing
 
 GRID = 200, 200
 
@@ -55,3 +57,12 @@ def test_the_owner_of_a_lone_hand_is_looked_for_around_it() -> None:
     finder, hand = Finder(LandmarkEstimator(), np.zeros((*GRID, 3), np.uint8), 1.0, GRID), trunk(0.3).as_fringe()
     assert union(completed([hand], look_of(), finder), GRID)[[80, 122, 80], [65, 65, 28]].all()
     assert completed([hand], look_of(-5), finder) == [hand]
+
+
+@pytest.mark.parametrize(
+    ("logit", "found", "count"), [(5, [], 2), (-5, [], 0), (5, [trunk(0.1)], 2), (5, [trunk()], 1)]
+)
+def test_a_lost_body_is_looked_for_unless_somebody_is_there(logit: float, found: list[Detection], count: int) -> None:
+    people = with_lost_bodies(found, [np.array(standing().keypoints)[BODY]], look_of(logit), GRID)
+    assert len(people) == count
+    assert union(people, GRID)[[80, 122], 65].tolist() == [count > 0, count > 1]

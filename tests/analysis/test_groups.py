@@ -1,4 +1,4 @@
-"""A close look tells apart people who touch. Nobody loses cover, and no part that is hidden alone loses its name."""
+"""A close look tells apart people who touch. Nobody loses cover, and heads and hands keep their names."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def look_of(distance: float = 2.0, *, heads: int = 2, gap: slice = np.s_[:0]) ->
 
     def look(window: Box, patches: int) -> tuple[Opinion, OwnerMaps]:
         own, names = logits[slices(window)], np.eye(len(BODY_PARTS), dtype=np.float32)[parts[slices(window)] - 1]
-        maps = PersonMaps(1 / (1 + np.exp(-own)), names, np.zeros((*own.shape, 2), np.float32))
+        maps = PersonMaps(np.where(own > 0, np.float32(0.99), np.float32(0.01)), names, np.zeros((*own.shape, 2), np.float32))
         return Opinion.of(maps, own.shape), OwnerMaps(own, embeddings[slices(window)][::4, ::4])
 
     return look
@@ -82,6 +82,22 @@ def test_a_gap_is_not_drawn_but_heads_and_hands_keep_their_names(part: int, cell
     person = shape()
     person.cells[:, 50:70] = part
     assert halves(after(look_of(0, gap=np.s_[110:130]), person)) == [[TORSO, cell]]
+
+
+def test_somebody_new_is_covered_where_dinov2_misses_them() -> None:
+    _, new = after(look_of(gap=np.s_[132:]), shape())
+    assert new.within(whole(GRID))[100, [80, 120, 136]].tolist() == [0, TORSO, FRINGE]
+
+
+def test_a_hand_in_two_silhouettes_keeps_its_name() -> None:
+    right = shape(90)
+    right.cells[50:70, :8] = HAND
+    assert after(look_of(), shape(right=100), right)[0].within(whole(GRID))[100, 94] == HAND
+
+
+def test_a_head_stays_if_the_pose_network_fails_on_the_new_silhouette() -> None:
+    left, right = after(look_of(), replace(shape(right=135), head=np.array(Head(80, 50, 9, 0, 1, 0, 0, 1), np.float32)))
+    assert (left.head is not None, right.head is not None) == (True, False)
 
 
 def test_a_face_keeps_its_owner() -> None:

@@ -55,8 +55,8 @@ def test_legs_that_are_missed_for_a_moment_stay_covered_though_they_move() -> No
     assert steadied.silhouette.sum() == 40 * 60
 
 
-@pytest.mark.parametrize(("step", "group", "vagueness"), [(0, None, 0), (40, None, 1), (40, BODY, 0)])
-def test_an_outline_that_jumps_is_vague_unless_it_has_joints(step: int, group: slice | None, vagueness: float) -> None:
+@pytest.mark.parametrize(("step", "group", "vagueness"), [(0, None, 0.8), (40, None, 1), (40, BODY, 0)])
+def test_an_uncertain_shape_is_vague_unless_it_has_joints(step: int, group: slice | None, vagueness: float) -> None:
     people = [replace(person(LEG, group), left=40 + step * (index % 2), number=1, score=0.5) for index in range(31)]
     keyframes = [replace(each, changed=~each.changed) for each in keyframes_of(people)]
     assert [*smoothed(keyframes, Tuning())][15].detections[0].vagueness == vagueness
@@ -104,3 +104,8 @@ def test_eyes_close_but_narrow_ones_are_open(usual: float, now: float, shown: fl
     people = [replace(person(HEAD[0]), head=np.array(each, np.float32)) for each in heads]
     head = [*smoothed(keyframes_of(people), Tuning(), is_live=is_live)][10].detections[0].head
     assert Head(*np.array(head)).eyes == pytest.approx(shown, abs=0.02)
+
+
+def test_a_steady_shape_that_is_certain_stays_sharp() -> None:
+    people = [replace(person(LEG, None), number=1, score=0.8)] * 31
+    assert [*smoothed(keyframes_of(people), Tuning())][15].detections[0].vagueness == 0

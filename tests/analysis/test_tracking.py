@@ -189,7 +189,8 @@ def test_somebody_indistinct_leaves_no_endless_trail() -> None:
     assert after_indistinct(first, parts, changed=np.ones((120, 120), bool)).left >= 80
 
 
-def test_a_piece_that_splits_off_once_does_not_wait_to_take_over_its_host() -> None:
-    piece = replace(person(40, 0.5), cells=np.ones((40, 30), np.uint8))
+@pytest.mark.parametrize(("head", "track"), [(None, 1), (np.ones(10, np.float32), 2)])
+def test_a_piece_that_splits_off_once_is_expected_again_only_if_it_has_landmarks(head: Any, track: int) -> None:
+    piece = replace(person(40, 0.5), cells=np.ones((40, 30), np.uint8), head=head)
     frames = [(person(40, 0),), (person(40, 0), piece), (person(40, 0),), (person(40, 0),), (person(40, 0.8),)]
-    assert tracked(frames, Tuning())[-1].detections[0].track == 1
+    assert tracked(frames, Tuning())[-1].detections[0].track == track

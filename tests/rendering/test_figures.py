@@ -116,12 +116,24 @@ def test_a_guessed_forearm_does_not_end_in_a_stump() -> None:
     assert differs[[85, 140]].tolist() == [True, False]
 
 
-@pytest.mark.parametrize(("left", "is_drawn"), [(45, True), (95, False)])
-def test_a_piece_without_a_bone_does_not_float_beside_a_body(left: int, is_drawn: bool) -> None:
+@pytest.mark.parametrize(
+    ("piece", "is_drawn"),
+    [(np.s_[55:65, 75:125], True), (np.s_[45:85, 75:100], False), (np.s_[55:65, 88:125], False)],
+    ids=["arm", "bag", "floating"],
+)
+def test_beyond_the_bones_only_a_slender_piece_that_is_attached_is_drawn(
+    piece: tuple[slice, ...], is_drawn: bool
+) -> None:
     parts = np.zeros((160, 160), np.uint8)
-    parts[20:140, 20:80] = 1 + BODY_PARTS.index("torso")
-    parts[40:80, left : left + 25] = 1 + BODY_PARTS.index("arm")
-    assert picture_of(parts, walker().keypoints)[80, 20 + left + 12].any() == is_drawn
+    parts[20:140, 25:75] = parts[piece] = 1 + BODY_PARTS.index("torso")
+    assert picture_of(parts, walker().keypoints)[80, 114].any() == is_drawn
+
+
+def test_a_trunk_has_no_bite_where_something_is_held_in_front_of_it() -> None:
+    parts = np.zeros((160, 160), np.uint8)
+    parts[20:140, 25:75] = 1 + BODY_PARTS.index("torso")
+    parts[42:62, 45:] = 0
+    assert picture_of(parts, walker(wrist=0).keypoints)[72, 72].any()
 
 
 def test_a_real_blink_closes_the_eyes(cases_dir: Path) -> None:

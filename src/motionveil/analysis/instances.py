@@ -58,7 +58,8 @@ def shared_out(people: Sequence[Detection], members: Collection[int], view: View
     old = [each.silhouette_in(view.window) for each in people]
     faces = [_face_of(each, view.window) & mask for each, mask in zip(people, old, strict=True)]
     masks = _matched(people, faces, members, view)
-    taken, kept = np.any([old[0] & False, *masks.values()], 0), dict[int, Mask]()
+    nothing, kept = np.zeros(view.opinion.grid, bool), dict[int, Mask]()
+    taken = np.any([nothing, *masks.values()], 0)
     for index, mask in ((index, each) for index, each in enumerate(old) if each.any()):
         host = max(masks, key=lambda each: (masks[each] & mask).sum(), default=index)
         has_own_head = faces[index].any() or (host < len(old) and view.has_head(mask) and view.has_head(old[host]))
@@ -68,8 +69,8 @@ def shared_out(people: Sequence[Detection], members: Collection[int], view: View
             kept[index] = mask
         elif index in masks:
             kept[index] = faces[index] | (~taken & has_values(people[index].within(view.window), DETAILS))
-    free = ~np.any([taken & False, *kept.values()], 0)
-    return {key: masks.get(key, kept.get(key)) & free | kept.get(key, False) for key in sorted({*masks, *kept})}
+    free = ~np.any([nothing, *kept.values()], 0)
+    return {key: (masks.get(key, nothing) & free) | kept.get(key, nothing) for key in sorted({*masks, *kept})}
 
 
 def _matched(

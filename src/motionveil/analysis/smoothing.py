@@ -176,7 +176,7 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     for person in keyframe.detections:
         track = [each for _, each in _track_of(person, keyframe.time, near) if each.silhouette.any()]
         values = [(each.vagueness, each.score, each.head is None and each.keypoints is None) for each in track]
-        jump, score, bare = np.mean(values or [(0, 0, 0)], 0)
+        jump, score, bare = np.mean(values or [(0, 0, False)], 0)
         vagueness = np.interp(jump, _JUMPS, (0, 1)) * np.interp(score, _SURE, (1, 0.45))
         # An uncertain shape with neither head nor limbs may be anything, however steady it is.
         vagueness = max(vagueness, _BARE * bare * np.interp(score, _SURE, (1, 0)))

@@ -367,7 +367,7 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm[1:], (0.3, 0.35, 0.45)) for arm in arms)
     envelope = window.paint(trunk.copy(), room)
     rest = (shape > 127) & ((envelope | forearms) < 128)
-    loose = _missed_limbs(rest, distance_transform(envelope < 128), reach, 1 + np.count_nonzero(shape))
+    loose = _missed_limbs(rest, distance_transform(envelope < 128), reach, 1 + cv2.countNonZero(shape))
     # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
     core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, 0.75)))
     body = blurred(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
