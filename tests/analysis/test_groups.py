@@ -37,7 +37,9 @@ def look_of(distance: float = 2.0, *, heads: int = 2, gap: slice = np.s_[:0]) ->
 
     def look(window: Box, patches: int) -> tuple[Opinion, OwnerMaps]:
         own, names = logits[slices(window)], np.eye(len(BODY_PARTS), dtype=np.float32)[parts[slices(window)] - 1]
-        maps = PersonMaps(np.where(own > 0, np.float32(0.99), np.float32(0.01)), names, np.zeros((*own.shape, 2), np.float32))
+        maps = PersonMaps(
+            np.where(own > 0, np.float32(0.99), np.float32(0.01)), names, np.zeros((*own.shape, 2), np.float32)
+        )
         return Opinion.of(maps, own.shape), OwnerMaps(own, embeddings[slices(window)][::4, ::4])
 
     return look

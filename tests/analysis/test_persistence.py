@@ -303,3 +303,10 @@ def test_a_head_does_not_tilt_for_an_instant(found: str, kept: str) -> None:
     heads = {"|": Head(70, 60, 12, 0, 1, 0, 0, -1), "/": Head(70, 60, 12, -0.8, 0.6, 0, 0, -1)}
     people = calmed([replace(person(), head=np.array(heads[each], np.float32)) for each in found])
     assert "".join("|/"[int(np.array(each.head)[3] < -0.1)] for each in people) == kept
+
+
+@pytest.mark.parametrize(("body", "y"), [(0, 32), (12, 44)])
+def test_a_head_does_not_leap_for_an_instant_unless_its_body_does(body: int, y: float) -> None:
+    people = [replace(walker(), head=standing().head)] * 21
+    people[10] = replace(walker(), top=20 + body, head=standing(head_y=24).head)
+    assert np.array([*unblinking(keyframes_of(people), Tuning())][10].detections[0].head)[1] == y

@@ -48,6 +48,7 @@ _UNEXPLAINED = 0.1, 0.25  # the same limits for the share of a torso that is far
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
 _ROLL = 0.7  # least cosine of the angle between them
 _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is far from another
+_LEAP = 0.75  # the same for its place, in its radii
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLEAR = 0.7  # least confidence of a limb that persists
@@ -215,7 +216,7 @@ def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection
     person = track[index].person
     head = None if person.head is None else _with_lasting_face(track, index, cost)
     if head is not None and not has_face(person):
-        head = _without_twitch(_with_lasting_turn(head, track, index, cost), track, index)
+        head = _without_leap(_without_twitch(_with_lasting_turn(head, track, index, cost), track, index), track, index)
     return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
 
 
@@ -304,6 +305,18 @@ def _without_twitch(head: Head, track: Sequence[_Witness], index: int) -> Head:
         if angle(one, two) < _TWITCH:
             return Head._make([*head[:3], *np.add(one[3:8], two[3:8]) / 2, *head[8:]])
     return head
+
+
+def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head:
+    """A head that is in one place just before and after stays there, unless its body leaves too."""
+    near = [each for each in track[max(0, index - 1) : index + 2] if each.person.head is not None]
+    if len(near) < 3 or near[2].time - near[0].time > 2 * INSTANT:
+        return head
+    places = np.array([_head_of(each)[:2] for each in near])
+    for one, now, two in (places / head.radius, (places - [each.centre for each in near]) / head.radius):
+        if not np.hypot(*(one - two)) < _LEAP < min(np.hypot(*(now - one)), np.hypot(*(now - two))):
+            return head
+    return Head._make([*places[::2].mean(0).tolist(), *head[2:]])
 
 
 def _for_front(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:

@@ -13,7 +13,7 @@ import numpy as np
 from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of, size_of_hand, with_sides_of
-from ..scene.motion import displacements, grown, moved
+from ..scene.motion import displacements, grown, is_small, moved
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -195,6 +195,11 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
         person = _with_whole_cover(_with_steady_shape(person, track, is_still), track)
+        if all(
+            each.track == person.track or not each.number or not shared_cells(each, person)
+            for each in keyframe.detections
+        ):
+            person = _with_whole_body(person, track)
         if (head := _steady_head(track)) is not None:
             has_its_size = person.head is not None and 1 / GROWTH < person.head[2] / head[2] < GROWTH
             is_borne_out = person.has_joints and person.is_recognised and has_its_size
@@ -231,6 +236,18 @@ def _with_whole_cover(person: Detection, track: Sequence[tuple[float, Detection]
     larger = [(time, each) for time, each in track if not each.is_assumed and np.count_nonzero(each.cells) > least]
     more = (replace(each.as_fringe(), score=0) for each in _nearest(larger) if not person.is_assumed)
     return reduce(united, more, person)
+
+
+def _with_whole_body(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
+    """If joints confirm a much larger body before and after, its silhouette is drawn, as far as it is covered now."""
+    least = _SHRUNK * np.count_nonzero(person.silhouette)
+    larger = [(time, each) for time, each in track if each.has_joints and np.count_nonzero(each.silhouette) > least]
+    if person.is_assumed or not _nearest(larger):
+        return person
+    _, nearest = min(larger, key=lambda each: abs(each[0]))
+    if is_small(nearest):  # they move by more than their width, and would be drawn twice
+        return person
+    return united(person, replace(person, cells=nearest.within(person.box) * (person.cells > 0)))
 
 
 def _is_at(head: Float32Array, other: Float32Array) -> bool:
