@@ -28,7 +28,7 @@ _PIXELS = 20  # least root of the area of somebody who gets a look
 _SCORE = 0.3  # their least score: so close, DINOv2 takes almost anything for a person
 _ROOM = 0.3  # around a group, relative to that root
 _STRAY = 0.06  # share of a silhouette beyond its bones from which it may show somebody else
-_SAME, _ALIKE = 0.8, 0.92  # IoU of two silhouettes below which the pose network tries again, after success and failure
+_SAME = 0.8  # IoU of two silhouettes below which the pose network tries again
 Look = Callable[[Box, int], tuple[Opinion, OwnerMaps]]  # what DINOv2 sees in a window, with so many patches
 
 
@@ -115,7 +115,7 @@ def _with_silhouette(person: Detection, new: Detection, window: Box) -> Detectio
 def _described(person: Detection, source: Detection, people: Sequence[Detection], finder: Finder) -> Detection:
     """Somebody whose silhouette was redrawn from a source, with joints and a head that fit it."""
     shared = int((person.silhouette & source.silhouette_in(person.box)).sum())
-    if shared >= (_SAME if person.has_joints else _ALIKE) * (_size(person) ** 2 + _size(source) ** 2 - shared):
+    if shared >= _SAME * (_size(person) ** 2 + _size(source) ** 2 - shared):
         return person
     face = Head(*np.array(person.head).tolist()) if has_face(person) else None
     new = finder.described(person, face, person.hands, [each for each in people if each is not person])
