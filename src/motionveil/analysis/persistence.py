@@ -39,10 +39,9 @@ from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .heads import FACE_SIZE
 from .plausibility import has_face, share_beyond_bones, share_under, within_frame, without_joints
-from .tuning import INSTANT, Tuning
+from .tuning import INSTANT, NOISE, Tuning
 
 _CONTEXT = 2.0  # seconds before and after
-_NOISE = 2.0  # cells by which landmarks tremble
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
 _UNEXPLAINED = 0.1, 0.25  # the same limits for the share of a torso that is far from all bones
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
@@ -149,7 +148,7 @@ def _slip(points: Float32Array, last: Float32Array, shift: Float32Array, keyfram
         moved = moved + flow_at(flow, moved, keyframe.grid)
     pairs = product((points, moved, points - shift), (last, last[::-1]))
     distance = min(np.linalg.norm(one - two, axis=1).mean() for one, two in pairs)
-    return float(distance - _NOISE - 0.25 * np.linalg.norm(moved - points, axis=1).mean())
+    return float(distance - NOISE - 0.25 * np.linalg.norm(moved - points, axis=1).mean())
 
 
 def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:

@@ -27,10 +27,11 @@ from ..scene.keypoints import (
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
 from .heads import with_head
 from .landmarks import hull_of
+from .tuning import NOISE
 
 _HAND = 1 + BODY_PARTS.index("hand")
 _BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
-_FLESH, _NOISE = 0.6, 2.0  # around bones: in upper arms, and in cells by which joints tremble
+_FLESH = 0.6  # around bones, in upper arms
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
 _AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
 _SURE = 0.85  # confidence from which a wrist overrules a hand
@@ -65,7 +66,7 @@ def share_beyond_bones(person: Detection, parts: Iterable[int]) -> float:
     neck, hips = starts[0].mean(), ends[0].mean()
     head = neck if person.head is None else complex(*person.head[:2])
     bones = np.linspace(np.r_[starts.ravel(), neck, neck], np.r_[ends.ravel(), hips, head], 10).reshape(-1, 1)
-    return float((abs(bones - cells).min(0) > _FLESH * reach_of(keypoints) + _NOISE).sum() / max(1, len(cells)))
+    return float((abs(bones - cells).min(0) > _FLESH * reach_of(keypoints) + NOISE).sum() / max(1, len(cells)))
 
 
 def has_face(person: Detection) -> bool:

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 INSTANT = 0.42  # seconds: two keyframes at their usual distance
 CERTAIN = 0.65  # score from which a silhouette is taken as it is
+NOISE = 2.0  # cells by which landmarks tremble
 INDISTINCT = 0.125  # score of a shape that may be only part of somebody, or nobody
 
 
