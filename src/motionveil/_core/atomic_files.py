@@ -195,8 +195,6 @@ def move_into_place(temporary: Path, path: Path, *, overwrite: bool, private: bo
         OSError: If renaming fails.
     """
     check_replaceable(path)
-    if path.exists() and not overwrite and not (path.is_dir() and not any(path.iterdir())):
-        raise OutputError(f"{path} was created in the meantime: choose another name or pass `overwrite=True`")
     if not private:
         # The umask can be read only by setting it. The strictest value is safe for files that others create meanwhile.
         mask = os.umask(0o077)
@@ -208,6 +206,9 @@ def move_into_place(temporary: Path, path: Path, *, overwrite: bool, private: bo
         _flush(temporary)
     elif not inside and hasattr(os, "sync"):
         os.sync()
+    # This comes last: flushing takes long enough for another run to finish.
+    if path.exists() and not overwrite and not (path.is_dir() and not any(path.iterdir())):
+        raise OutputError(f"{path} was created in the meantime: choose another name or pass `overwrite=True`")
     if path.is_dir():
         _replace_folder(temporary, path)
     else:
