@@ -78,23 +78,7 @@ def _is_judged(person: Detection, window: Box, patch: float) -> bool:
 
 def _redrawn(people: Sequence[Detection], members: Collection[int], view: View, finder: Finder) -> list[Detection]:
     """The people in a frame after a look, followed by those whom it has added."""
-    near = [each for each in people if intersection(each.box, view.window)]
-    indices, parts, changed = [people.index(each) for each in near], view.parts_of(near), [*people]
-    masks = shared_out(near, [indices.index(each) for each in members], view)
-    sources = dict[int, Detection]()  # for each silhouette that was redrawn, the detection that it comes from
-    for key, mask in masks.items():
-        donor = max(near, key=lambda each: (each.silhouette_in(view.window) & mask).sum())
-        if (new := cropped(parts * mask, view.window, donor.score)) is None:
-            continue
-        if key >= len(near):
-            sources[len(changed)] = donor
-            changed.append(replace(new, is_glimpse=not view.has_head(mask)))
-        elif indices[key] in members:
-            sources[indices[key]], changed[indices[key]] = near[key], _with_silhouette(near[key], new, view.window)
-        else:
-            changed[indices[key]] = united(near[key], replace(new, score=0))
-    for index in (each for each in members if indices.index(each) not in masks):
-        changed[index] = replace(people[index], is_glimpse=True)
+    changed, sources = _reshaped(people, members, view)
     # Until the fringe is added, the box of a silhouette tells the pose network whom to look at.
     for index, source in sources.items():
         changed[index] = _described(changed[index], source, changed, finder)
@@ -102,6 +86,29 @@ def _redrawn(people: Sequence[Detection], members: Collection[int], view: View, 
         rest = source if index < len(people) else _nearer_to(changed[index], changed[people.index(source)], source)
         changed[index] = united(changed[index], rest.as_fringe())
     return changed
+
+
+def _reshaped(
+    people: Sequence[Detection], members: Collection[int], view: View
+) -> tuple[list[Detection], dict[int, Detection]]:
+    """Everybody with the silhouette that a look gives them, and for each new silhouette, whose it was before."""
+    indices = [index for index, each in enumerate(people) if intersection(each.box, view.window)]
+    near, changed, sources = [people[each] for each in indices], [*people], dict[int, Detection]()
+    parts, masks = view.parts_of(near), shared_out(near, [indices.index(each) for each in members], view)
+    for key, mask in masks.items():
+        donor = max(near, key=lambda each: (each.silhouette_in(view.window) & mask).sum())
+        if (new := cropped(parts * mask, view.window, donor.score)) is None:
+            continue
+        if key >= len(near):  # somebody whom the segmenter has merged with another
+            sources[len(changed)] = donor
+            changed.append(replace(new, is_glimpse=not view.has_head(mask)))
+        elif indices[key] in members:
+            sources[indices[key]], changed[indices[key]] = near[key], _with_silhouette(near[key], new, view.window)
+        else:  # a neighbour who is too small or cut off to be judged, and only gains
+            changed[indices[key]] = united(near[key], replace(new, score=0))
+    for index in (each for each in members if indices.index(each) not in masks):  # they were a piece of another
+        changed[index] = replace(people[index], is_glimpse=True)
+    return changed, sources
 
 
 def _with_silhouette(person: Detection, new: Detection, window: Box) -> Detection:
