@@ -10,7 +10,7 @@ import stat
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
@@ -18,7 +18,7 @@ import numpy as np
 import pytest
 
 import motionveil.cli.root
-from motionveil import obfuscate_video
+from motionveil import OutputError, obfuscate_video
 from motionveil._core.atomic_files import hidden_file, hidden_folder, move_into_place, release, remove, sweep
 from motionveil.fillers import SolidColour
 from motionveil.flow import DISFlow
@@ -193,9 +193,22 @@ def test_results_are_on_the_disk_before_they_appear(tmp_path: Path, monkeypatch:
     monkeypatch.setattr(Path, "replace", replacing)
     made = hidden_file(tmp_path / "a")
     made.write_text("new")
-    move_into_place(made, tmp_path / "a", overwrite=False)
+    move_into_place(made, tmp_path / "a", overwrite=True)
     assert done[:2] == ["flushed", "appears"]
     assert (tmp_path / "a").read_text() == "new"
+
+
+def test_of_two_runs_that_finish_at_once_only_one_succeeds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    target, made = tmp_path / "a", hidden_file(tmp_path / "a")
+
+    def after_the_other(move: Callable[[Path, Path], object]) -> Callable[[Path, Path], object]:
+        return lambda *paths: (target.write_text("other"), move(*paths))
+
+    for name in ("replace", "hardlink_to"):
+        monkeypatch.setattr(Path, name, after_the_other(getattr(Path, name)))
+    with pytest.raises(OutputError, match="meantime"):
+        move_into_place(made, target, overwrite=False)
+    assert target.read_text() == "other"
 
 
 def test_an_ignored_hangup_stays_ignored(film: Path, tmp_path: Path) -> None:

@@ -206,10 +206,9 @@ def move_into_place(temporary: Path, path: Path, *, overwrite: bool, private: bo
         _flush(temporary)
     elif not inside and hasattr(os, "sync"):
         os.sync()
-    # This comes last: flushing takes long enough for another run to finish.
-    if path.exists() and not overwrite and not (path.is_dir() and not any(path.iterdir())):
-        raise OutputError(f"{path} was created in the meantime: choose another name or pass `overwrite=True`")
-    if path.is_dir():
+    if not overwrite and not (path.is_dir() and not any(path.iterdir())):
+        _move_to_free_name(temporary, path)
+    elif path.is_dir():
         _replace_folder(temporary, path)
     else:
         temporary.replace(path)
@@ -217,6 +216,19 @@ def move_into_place(temporary: Path, path: Path, *, overwrite: bool, private: bo
     if not inside and os.name == "posix":
         with suppress(OSError):
             _flush(path.parent)
+
+
+def _move_to_free_name(temporary: Path, path: Path) -> None:
+    """A hard link fails if the name is taken. Between a check and a rename, another run could finish."""
+    try:
+        path.hardlink_to(temporary)
+    except OSError:  # also for folders, and on file systems without hard links
+        if path.exists():
+            message = f"{path} was created in the meantime: choose another name or pass `overwrite=True`"
+            raise OutputError(message) from None
+        temporary.replace(path)
+    else:
+        temporary.unlink()
 
 
 def _replace_folder(temporary: Path, path: Path) -> None:
