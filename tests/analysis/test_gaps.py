@@ -82,3 +82,14 @@ def test_a_mask_of_objects_does_not_uncover_somebody_who_was_just_lost() -> None
 def test_no_figure_stays_behind_in_a_wide_fringe(changed: Box, is_drawn: bool) -> None:
     person = replace(somebody(), left=5, top=5, cells=np.pad(somebody().cells, 30, constant_values=FRINGE))
     assert has_figure(refined([*[person] * 4, *[None] * 5], changed)[-1]) == is_drawn
+
+
+def test_a_distant_walker_stays_covered_when_a_car_drags_the_flow_away() -> None:
+    keyframes, summaries, tuning = [], dict[int, Summary](), Tuning()
+    for index in range(14):
+        people = (Detection(60 + 2 * index, 50, np.full((30, 10), TORSO, np.uint8), 0.9, track=1),) * (index < 12)
+        flows = np.full((2, 20, 20, 2), (-0.1 if people else 1, 0), np.float32) if index else None
+        keyframes.append(Keyframe(2 * index, (index / 10 - 0.05, index / 10), flows, np.ones(GRID, bool), people))
+    list(summarise(keyframes, summaries, tuning))
+    *_, last = carried(keyframes, resolve(summaries, tuning), tuning)
+    assert cells_of(last.detections, GRID, range(1, FRINGE + 1))[50:80, 86:95].all()

@@ -28,16 +28,21 @@ from .refinement import Summary, centre_of, gap_at
 from .tuning import INDISTINCT, INSTANT, Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
+_DISTANT = 0.25  # length, relative to the short side, up to which a passing car can hide somebody at once
 
 
 @dataclass(frozen=True)
 class _Missing:
-    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells."""
+    """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells.
+
+    velocity: theirs before, as x and y in cells per second.
+    """
 
     seen: Detection
     time: float
     place: Detection
     unchanged: Mask
+    velocity: complex = 0j
 
 
 class _Presence(IntEnum):
@@ -71,7 +76,8 @@ def _with_missing(
         later = (before if backwards else keyframe) or keyframe  # it holds what happened between the two
         found = [each for each in keyframe.detections if not each.is_assumed]
         found = [_with_rest(each, missing.get(each.track), later, tuning, backwards=backwards) for each in found]
-        missing = {key: each for key, each in missing.items() if all(key != other.track for other in found)}
+        seen = {each.track: _sighted(each, keyframe.time, missing.get(each.track)) for each in found}
+        missing = {key: each for key, each in missing.items() if key not in seen}
         assumed = {each.track: each for each in keyframe.detections if each.is_assumed}
         flow = flow_across(later, backwards=backwards) if missing else None
         for key, last in [*missing.items()]:
@@ -82,9 +88,19 @@ def _with_missing(
                 share = abs(keyframe.time - now[0].time) / (gap[1].time - gap[0].time) if gap else 1.0
                 both = _between(now[1], assumed[key], min(share, 1.0)) if key in assumed else now[1]
                 assumed[key] = replace(both, is_assumed=True, colours=None, keypoints=None, head=None)
-        missing |= {each.track: _Missing(each, keyframe.time, each, each.cells > 0) for each in found}
+        missing |= seen
         before = keyframe
         yield replace(keyframe, detections=(*found, *assumed.values()))
+
+
+def _sighted(person: Detection, time: float, last: _Missing | None) -> _Missing:
+    """Somebody as they would be if they went missing now. Their velocity is averaged over about an instant."""
+    velocity = 0j
+    if last is not None and time != last.time:
+        step = complex(*step_between(last.seen, person)) / (time - last.time)
+        weight = 1 - np.exp(-abs(time - last.time) / INSTANT)
+        velocity = last.velocity + weight * (step - last.velocity)
+    return _Missing(person, time, person, person.cells > 0, velocity)
 
 
 def _with_rest(
@@ -117,11 +133,12 @@ def _followed(
     place = last.place.shifted(*shift_of(last.place, flow, keyframe.grid))
     if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
         return None
-    is_single = len(later.times) == 1 and not later.is_fading
+    is_distant = max(place.cells.shape) < _DISTANT * min(keyframe.grid)
+    is_single = len(later.times) == 1 and not later.is_fading and not is_distant
     if is_single and changed_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
-    now = _Missing(last.seen, time, place, last.unchanged & ~changed_in(place, later))
+    now = replace(last, time=time, place=place, unchanged=last.unchanged & ~changed_in(place, later))
     presence, is_behind = _presence(now, keyframe, summary, tuning), _is_behind(place, keyframe, tuning)
     pause = np.inf if gap is None else gap[1].time - gap[0].time
     is_brief, is_held = pause <= tuning.gap_seconds, abs(keyframe.time - time) <= tuning.hold
@@ -131,11 +148,14 @@ def _followed(
     is_evident = not is_behind and presence >= (_Presence.POSSIBLE if is_brief else _Presence.EVIDENT)
     is_evident |= gap is not None and pause <= tuning.hold  # nobody vanishes for an instant
     assumed = place = place if is_evident else _as_guess(place, last.seen)
+    ways = []
     if gap is not None:  # flow lags behind those who are small and fast
-        way = [
-            np.interp(keyframe.time, [each.time for each in gap], axis)
-            for axis in np.transpose([centre_of(each.box) for each in gap])
-        ]
+        centres = np.transpose([centre_of(each.box) for each in gap])
+        ways.append([np.interp(keyframe.time, [each.time for each in gap], axis) for axis in centres])
+    if is_held and presence == _Presence.UNKNOWN and is_distant:  # it may follow what passes in front of them
+        step = last.velocity * (keyframe.time - time)
+        ways.append([*centre_of(last.seen.box) + np.array([step.real, step.imag])])
+    for way in ways:
         assumed = united(assumed, (place.as_fringe() if is_evident else place).shifted(*(way - centre_of(place.box))))
     return now, assumed
 
