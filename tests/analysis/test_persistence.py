@@ -310,3 +310,12 @@ def test_a_head_does_not_leap_for_an_instant_unless_its_body_does(body: int, y: 
     people = [replace(walker(), head=standing().head)] * 21
     people[10] = replace(walker(), top=20 + body, head=standing(head_y=24).head)
     assert np.array([*unblinking(keyframes_of(people), Tuning())][10].detections[0].head)[1] == y
+
+
+@pytest.mark.parametrize("growth", [0, 0.1])
+def test_a_head_does_not_swell_for_a_moment_but_grows_with_an_approach(growth: float) -> None:
+    radii = 8 + growth * np.arange(41)
+    heads = np.tile(np.array(standing().head), (41, 1))
+    heads[:, 2] = radii + 4 * (abs(np.arange(41) - 20) < 2)
+    keyframes = unblinking(keyframes_of([replace(walker(), head=each) for each in heads]), Tuning())
+    assert np.allclose([np.array(each.detections[0].head)[2] for each in keyframes], radii, atol=0.5)

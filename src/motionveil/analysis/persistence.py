@@ -45,6 +45,7 @@ _CONTEXT = 2.0  # seconds before and after
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
 _UNEXPLAINED = 0.1, 0.25  # the same limits for the share of a torso that is far from all bones
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
+_SIZE_SECONDS = 1.5  # before and after, over which they are averaged
 _ROLL = 0.7  # least cosine of the angle between them
 _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is far from another
 _LEAP = 0.75  # the same for its place, in its radii
@@ -216,7 +217,20 @@ def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection
     head = None if person.head is None else _with_lasting_face(track, index, cost)
     if head is not None and not has_face(person):
         head = _without_leap(_without_twitch(_with_lasting_turn(head, track, index, cost), track, index), track, index)
+    if head is not None and not (has_face(person) and head.radius > FACE_SIZE):
+        head = head._replace(radius=_lasting_radius(track, index))
     return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
+
+
+def _lasting_radius(track: Sequence[_Witness], index: int) -> float:
+    """Heads do not swell and shrink, but their estimates do. The interquartile mean of their radii around a time.
+
+    The period is symmetric, so that the head of somebody who approaches grows in time.
+    """
+    now, seen = track[index].time, [each for each in track if each.person.head is not None]
+    reach = min(_SIZE_SECONDS, now - seen[0].time, seen[-1].time - now) + 1e-3
+    times, radii = [each.time for each in seen], [_head_of(each).radius for each in seen]
+    return float(np.sort(np.interp(now + np.linspace(-reach, reach, 25), times, radii))[6:-6].mean())
 
 
 def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> Detection:
