@@ -106,7 +106,7 @@ def _add_person(photo: Photo, image: np.ndarray, labels: np.ndarray, random: np.
     place = random.uniform(35, 130), random.uniform(0.05, 0.95, 2) * size, 0.0, size
     pixels = placed(np.dstack([photo.images[0], mask * np.uint8(255)]), *place)
     parts = placed(photo.labels * mask, *place) * (is_free := ~is_person(labels))
-    _blend(image, pixels, is_free, random)
+    blend(image, pixels, is_free, random)
     labels[parts > 0] = parts[parts > 0]
 
 
@@ -130,7 +130,7 @@ def _add_thing(thing: UInt8Array, image: np.ndarray, labels: np.ndarray, random:
     centre = places[random.integers(len(places))][::-1] + random.normal(0, 0.3 * length, 2)
     pixels = placed(thing, length, centre, random.choice([0, random.uniform(0, 360)]), labels.shape[::-1])
     is_free = ~(person if random.random() < 0.5 else np.isin(labels, (*MEMBERS[HEAD], HEAD, _HAND)))
-    _blend(image, pixels, is_free, random)
+    blend(image, pixels, is_free, random)
     mask = is_free & (pixels[..., 3] > 127)
     labels[mask] = IGNORE if (mask & person).sum() > 0.7 * mask.sum() else 0  # it may be a print on their clothes
 
@@ -146,7 +146,13 @@ def placed(pixels: np.ndarray, length: float, centre: np.ndarray, degrees: float
     return cv2.warpAffine(cv2.resize(pixels, extent.tolist(), interpolation=shrinking), matrix, size, flags=turning)
 
 
-def _blend(image: np.ndarray, pixels: np.ndarray, is_free: np.ndarray, random: np.random.Generator) -> None:
-    """Lay RGBA over an image, in its light."""
-    colours = pixels[..., :3] * np.sqrt(image.mean((0, 1)) / 128) * random.uniform(0.5, 1.2)
+def blend(
+    image: np.ndarray,
+    pixels: np.ndarray,
+    is_free: np.ndarray,
+    random: np.random.Generator,
+    gains: tuple[float, float] = (0.5, 1.2),
+) -> None:
+    """Lay RGBA over an image, in its light. gains: the range of a factor on that."""
+    colours = pixels[..., :3] * np.sqrt(image.mean((0, 1)) / 128) * random.uniform(*gains)
     image[:] = (image + (pixels[..., 3] * is_free / 255)[..., None] * (colours - image)).clip(0, 255)

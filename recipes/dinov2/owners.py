@@ -119,7 +119,7 @@ def things_views(photos: Sequence[Photo], empty: Sequence[Photo]) -> Iterator[Vi
     with_hands = [each for each in photos if (each.labels == _HAND).any()]
     for photo in (*empty, *empty):
         rows, columns = _GRIDS[random.integers(len(_GRIDS))]
-        image, who, _ = _close_up(photo, (columns * PATCH, rows * PATCH), random, _NEAR)
+        image, who, _ = close_up(photo, (columns * PATCH, rows * PATCH), random, _NEAR)
         for number in range(random.choice(3, p=[0.25, 0.55, 0.2])):
             image = _pasted(with_hands[int(random.integers(len(with_hands)))], image, who, number, random, _NEAR)
         yield _finished((image * random.uniform(0.25, 1)).astype(np.uint8), who, random)
@@ -129,7 +129,7 @@ def _view(photos: Sequence[Photo], empty: Sequence[Photo], random: np.random.Gen
     """A view of the last of these photographs or of an empty one, perhaps behind people cut out of the others."""
     rows, columns = _GRIDS[random.integers(len(_GRIDS))]
     size, is_empty = (columns * PATCH, rows * PATCH), random.random() < 0.22
-    image, who = _close_up(empty[int(random.integers(len(empty)))] if is_empty else photos[-1], size, random)[:2]
+    image, who = close_up(empty[int(random.integers(len(empty)))] if is_empty else photos[-1], size, random)[:2]
     for number in range(random.choice(3, p=[0.15, 0.35, 0.5] if is_empty else [0.75, 0.25, 0])):
         image = _pasted(photos[int(random.integers(len(photos)))], image, who, number, random, _USUAL)
     return _finished(image, who, random)
@@ -139,7 +139,7 @@ def _pasted(
     photo: Photo, image: np.ndarray, who: np.ndarray, number: int, random: np.random.Generator, sizes: Sizes
 ) -> np.ndarray:
     """An image with somebody from a photograph in front, in the same light. Its owners are updated."""
-    other, labels, chosen = _close_up(photo, who.shape[::-1], random, sizes, is_pasted=True)
+    other, labels, chosen = close_up(photo, who.shape[::-1], random, sizes, is_pasted=True)
     alpha = cv2.blur((labels == chosen).astype(np.float32), (3, 3))[..., None]
     other = other * np.sqrt((image.mean((0, 1)) + 9) / (other.mean((0, 1)) + 9))
     who[labels == chosen] = ANYBODY - 1 - number
@@ -152,7 +152,7 @@ def _finished(image: np.ndarray, who: np.ndarray, random: np.random.Generator) -
     return View(degraded(image, random), on_cells(who), 0.0)
 
 
-def _close_up(
+def close_up(
     photo: Photo, size: tuple[int, int], random: np.random.Generator, sizes: Sizes = _USUAL, *, is_pasted: bool = False
 ) -> tuple[np.ndarray, np.ndarray, int]:
     """A window of (width, height) that shows somebody or their arm: its pixels, its owners, and who that is."""

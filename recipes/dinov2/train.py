@@ -17,7 +17,16 @@ from torch import Tensor
 from torch.nn import functional
 from tqdm import tqdm
 
-from motionveil.networks.dinov2 import CLUTTER_PATH, HEAD_PATH, OWNERS_PATH, OWNERS_TOKENS, PEOPLE_TOKENS, TRUNK_PATH
+from motionveil.networks.dinov2 import (
+    CLUTTER_PATH,
+    HEAD_PATH,
+    HELD_PATH,
+    HELD_TOKENS,
+    OWNERS_PATH,
+    OWNERS_TOKENS,
+    PEOPLE_TOKENS,
+    TRUNK_PATH,
+)
 from motionveil.networks.engine import FileSource, load_network
 
 from ..encoder.data import IGNORE, PERSON, Photo, load_photos
@@ -25,6 +34,8 @@ from .adverse import mixed_views
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
 from .head import Head
+from .held import held_views
+from .held_head import HeldHead
 from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
 from .owners_head import OwnersHead
 from .trunk import CHANNELS, published_weights, trunk_graph
@@ -37,7 +48,7 @@ _VIEWS = {
 }
 """The number of views of each kind per photograph, by its domain."""
 _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
-_BATCH, _ROOMS, _MIXED = 16, 2000, 14_000
+_BATCH, _ROOMS, _MIXED, _HELD = 16, 2000, 14_000, 8000
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -73,7 +84,9 @@ def without_owners(sample: Sample) -> Sample:
     return tokens, who.masked_fill((who > 0) & (who != IGNORE), PERSON), torch.tensor(np.nan)
 
 
-def train(head: Head | OwnersHead | ClutterHead, items: Sequence[Sample], epochs: int, rate: float = 2e-3) -> None:
+def train(
+    head: Head | OwnersHead | ClutterHead | HeldHead, items: Sequence[Sample], epochs: int, rate: float = 2e-3
+) -> None:
     """Train a head on cached views, in batches of one shape. rate: the highest learning rate."""
     random, batches = np.random.default_rng(0), []
     for _ in range(epochs):
@@ -127,14 +140,26 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
 
+def train_held(photos: Sequence[Photo], cache: Path) -> None:
+    """Write `HeldHead`. With earlier tokens, or more epochs, it learns to recognise pasting, and misses real things."""
+    samples = [*cache_views(held_views(photos, _HELD, cache / "things"), HELD_TOKENS, cache / "held")]
+    torch.manual_seed(0)
+    (head := HeldHead(len(HELD_TOKENS))).start_from(CLUTTER_PATH)
+    train(head, samples, 1)
+    onnx.save(head.graph(HELD_TOKENS), HELD_PATH)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
     parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 34 GB")
-    parser.add_argument("--only", choices=("people", "owners", "clutter"), help="train only this head")
+    parser.add_argument("--only", choices=("people", "owners", "clutter", "held"), help="train only this head")
     arguments = parser.parse_args()
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
     photos = load_photos(arguments.data, "train")
+    if arguments.only == "held":
+        train_held(photos, arguments.out)
+        return
     empty = [photo for photo in photos if photo.domain == "empty"]
     outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
     by_name = {each.name: with_outlines(each) for each in outlined}
@@ -152,6 +177,8 @@ def main() -> None:
         onnx.save(owners.graph(OWNERS_TOKENS), OWNERS_PATH)
     if arguments.only != "owners":
         train_clutter(corrected, empty, close_ups, arguments.out)
+    if arguments.only is None:
+        train_held(photos, arguments.out)
 
 
 if __name__ == "__main__":

@@ -10,13 +10,13 @@ from typing import Any
 import cv2
 import numpy as np
 
-from motionveil._core.types import BODY_PARTS, UInt8Array, VideoInfo
+from motionveil._core.types import BODY_PARTS, Float32Array, UInt8Array, VideoInfo
 from motionveil.analysis.analyser import Analyser, refine
 from motionveil.analysis.tuning import Tuning
 from motionveil.pipeline.networks import Networks
 from motionveil.pipeline.stretches import record
 from motionveil.rendering.selection import Selection, Where
-from motionveil.scene.scene import PERSON, Detection, cropped
+from motionveil.scene.scene import PERSON, Box, Detection, cropped, slices
 from motionveil.scene.storage import Description, Scene
 from motionveil.selective.templates import Template
 from motionveil.settings import Settings
@@ -25,7 +25,7 @@ from motionveil.video import Encoding, VideoWriter
 from ..conftest import clips_of, textured
 
 SIZE, WIDTH, TOP, BOTTOM = (120, 240), 20, 30, 100
-RED, BLUE = (230, 30, 30), (10, 10, 120)
+RED, BLUE, THING = (230, 30, 30), (10, 10, 120), (0, 250, 250)
 Way = Callable[[int], float | None]  # the left edge of somebody in a frame; None where they are absent
 
 
@@ -62,6 +62,10 @@ class ColourFinder:
 
     def glance(self, frame: UInt8Array, places: Iterable[Any], cells: np.ndarray) -> bool:
         return bool((np.ptp(frame, axis=2) >= self.saturation)[cells].any())
+
+    def held(self, frame: UInt8Array, window: Box, patches: int) -> Float32Array:
+        """Whatever has the colour of `THING` is one."""
+        return np.where((frame[slices(window)] == THING).all(2), np.float32(5), np.float32(-5))
 
     def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> tuple[list[Detection], None]:
         self.looks.append(len(self.looks))

@@ -16,6 +16,8 @@ pytest.importorskip("onnx")
 from recipes.dinov2.adverse import mixed_views  # noqa: E402
 from recipes.dinov2.clutter_head import ClutterHead  # noqa: E402
 from recipes.dinov2.head import Head  # noqa: E402
+from recipes.dinov2.held import THING  # noqa: E402
+from recipes.dinov2.held_head import HeldHead  # noqa: E402
 from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
 from recipes.encoder.data import PERSON, Photo  # noqa: E402
@@ -34,6 +36,15 @@ def test_a_head_learns_and_its_graph_agrees_with_it(
     assert np.array_equal(found[0][0, ..., 0] > 0, labels > 0)
     for one, two in zip(found, head.eval()(tokens.permute(2, 0, 1)[None]), strict=True):
         assert np.abs(one - two.detach().permute(0, 2, 3, 1).numpy()).max() < 0.05 * np.abs(one).max()
+
+
+def test_the_head_for_held_things_tells_them_from_people(tmp_path: Path) -> None:
+    torch.manual_seed(0)
+    tokens = torch.nn.functional.layer_norm(torch.randn(2, 3, 384), (384,))
+    labels = (torch.arange(12) // 4 * THING // 2).repeat(8, 1).byte()
+    train(head := HeldHead(1), [(tokens, labels, torch.tensor(0.0))], 40)
+    source = FileSource(tmp_path / "head.onnx", dynamic=True, data=head.graph(["tokens"]).SerializeToString())
+    assert np.array_equal(load_network(source)(tokens[None].numpy())[0][0, ..., 0] > 0, labels == THING)
 
 
 def test_a_head_starts_with_the_outlines_of_another(tmp_path: Path) -> None:

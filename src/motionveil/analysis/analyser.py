@@ -23,6 +23,7 @@ from .completion import completed, with_lost_bodies
 from .exposure import brightened, gain_of
 from .gaps import carried
 from .groups import regrouped
+from .held import with_held
 from .keyframes import (
     Change,
     Frame,
@@ -84,7 +85,11 @@ class Analyser:
 
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
-        return self._tracked(frames_of(clips, self.tuning), Tracker(self.tuning))
+        stretches = stretches_of(frames_of(clips, self.tuning), self.tuning)
+        if self.people is None:
+            return self._tracked(stretches, Tracker(self.tuning))
+        own, copies = fork(stretches)
+        return with_held(self._tracked(own, Tracker(self.tuning)), copies, self.people.held)
 
     def live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         """Yield the refined keyframes of a video that can be read only once, about a second late.
@@ -110,9 +115,9 @@ class Analyser:
             tracks.update(tracks_of(summaries, tuning))
             yield numbered(keyframe, summaries, tuning)
 
-    def _tracked(self, frames: Iterable[Frame], tracker: Tracker) -> Iterator[Keyframe]:
+    def _tracked(self, stretches: Iterable[Sequence[Frame]], tracker: Tracker) -> Iterator[Keyframe]:
         last: _Look | None = None
-        for stretch in stretches_of(frames, self.tuning):
+        for stretch in stretches:
             if last is None or stretch[0].flow is None:
                 last = self._look(stretch[0])
                 reference = last.frame.grey

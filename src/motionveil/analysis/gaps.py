@@ -152,7 +152,8 @@ def _followed(
     if gap is not None:  # flow lags behind those who are small and fast
         centres = np.transpose([centre_of(each.box) for each in gap])
         ways.append([np.interp(keyframe.time, [each.time for each in gap], axis) for axis in centres])
-    if is_held and presence == _Presence.UNKNOWN and is_distant:  # it may follow what passes in front of them
+    is_recent = abs(keyframe.time - time) <= min(tuning.hold, INSTANT)
+    if is_recent and is_distant and presence == _Presence.UNKNOWN:  # it may follow what passes in front of them
         step = last.velocity * (keyframe.time - time)
         ways.append([*centre_of(last.seen.box) + np.array([step.real, step.imag])])
     for way in ways:

@@ -138,6 +138,11 @@ class PeopleFinder:
         maps, owners = self.classifier.with_owners(_crop(frame, window) if window else frame, patches)
         return Opinion.of(maps, (bottom - top, right - left)), owners
 
+    def held(self, frame: UInt8Array, window: Box, patches: int) -> Float32Array:
+        """The logits of things that people can hold, in the cells of a window of a frame."""
+        logits = self.classifier.things(_crop(frame, window), patches)
+        return imaging.resize_map(logits, (window[3] - window[1], window[2] - window[0]))
+
     def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:
         """Whether the segmenter, looking at these boxes of a frame, takes any of the cells of a mask for a person."""
         for box in places:

@@ -79,6 +79,7 @@ def _person(text: str) -> Pick | int:
     type=shared.FILLER,
 )
 @option("--no-expressions", "Leave the faces of figures still. A mouth can tell words.", is_flag=True)
+@option("--cover-held", "Cover what is in front of people too. Otherwise, a ball may stay visible.", is_flag=True)
 @option("--scene", "From analyse or the studio. No network runs.", type=PATH)
 @option(
     "--keep-person",
@@ -169,9 +170,8 @@ def _options(given: Mapping[str, Any]) -> Options:
     filler_options |= {"expressions": False} if given["no_expressions"] else {}
     settings = shared.make(Settings, given, filler=name, filler_options=filler_options)
     with nullcontext() if given["scene"] is None else Scene.open(given["scene"]) as scene:
-        where = where_in(
-            scene, **chosen, **shared.given(given, "areas", "masks", "keep_masks", "objects", "only_people")
-        )
+        more = shared.given(given, "areas", "masks", "keep_masks", "objects", "only_people")
+        where = where_in(scene, **chosen, **more, cover_held=given["cover_held"] or None)
         encoding, window, workers = (
             shared.make(Encoding, given, overwrite=False),
             shared.window_of(given),

@@ -14,7 +14,7 @@ from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
 from ..rendering.dissolve import Dissolve
-from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, continued_behind, layers_of
+from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, continued_behind, layers_of, muted
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.letterbox import restore_bars
@@ -86,8 +86,10 @@ class StandIn:
             nonlocal clothes
             clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
             figures, scale = list[Figure](), len(picture) / len(hidden)
-            for index, (seen, outfit) in enumerate(people, 1):
+            brightness = float(picture[::16, ::16].mean())
+            for index, (seen, usual) in enumerate(people, 1):
                 person = continued_behind(seen, (each for each, _ in people[index:]))
+                outfit = muted(usual, person, brightness)
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)

@@ -16,7 +16,8 @@ NAME, PATCH, BLOCKS = "dinov2_vits14", 14, 12
 TRUNK_PATH, HEAD_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.onnx"
 PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trunk that the head reads
 OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
-CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion, from the same tokens, that knows what people hold
+CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion on people, from the same tokens
+HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", OWNERS_TOKENS[-1:]  # the same for the things that they hold
 
 
 class PersonMaps(NamedTuple):
@@ -53,6 +54,7 @@ class PersonClassifier:
         self._head = load_network(FileSource(HEAD_PATH, dynamic=True), threads=threads)
         self._clutter = load_network(FileSource(CLUTTER_PATH, dynamic=True), threads=threads)
         self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
+        self._held = load_network(FileSource(HELD_PATH, dynamic=True), threads=threads)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
         """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
@@ -62,6 +64,10 @@ class PersonClassifier:
         """Like a call, but also tells large people from each other."""
         logits, embeddings = self._owners(*(tokens := self._tokens(image, patches)))
         return self._maps(tokens), OwnerMaps(logits[0, ..., 0], embeddings[0])
+
+    def things(self, image: UInt8Array, patches: int) -> Float32Array:
+        """Like a call, but returns the logits (h, w) of things that people can hold. What they wear is none."""
+        return np.asarray(self._held(self._tokens(image, patches)[-1])[0][0, ..., 0])
 
     def _tokens(self, image: UInt8Array, patches: int) -> tuple[Any, ...]:
         scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5

@@ -28,8 +28,10 @@ def where_in(scene: Scene | None, **given: Any) -> Where:
     """What to hide: the attributes of `Where` that are given and not None, and else the choices in a scene."""
     choices, tracks = ({}, {}) if scene is None else (scene.choices, scene.tracks)
     # Tracks may have been deleted since they were chosen.
-    chosen = {name: tuple(n for n in choices.get(name, ()) if n in tracks) for name in ("keep_people", "only_people")}
-    chosen["hide"] = tuple(choices.get("hide", (PERSON,)))
+    chosen: dict[str, Any] = {
+        name: tuple(n for n in choices.get(name, ()) if n in tracks) for name in ("keep_people", "only_people")
+    }
+    chosen |= {"hide": tuple(choices.get("hide", (PERSON,))), "cover_held": choices.get("cover_held", False)}
     given = {name: value for name, value in given.items() if value is not None}
     if given.keys() & {"keep", "keep_people", "only_people"}:
         chosen |= {"keep_people": (), "only_people": ()}

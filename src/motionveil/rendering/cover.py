@@ -76,10 +76,11 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
             stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
 
 
-def protected(people: Iterable[Subject], objects: Mask, margin: float) -> Mask:
+def protected(people: Iterable[Subject], objects: Mask, margin: float, *, is_given: bool = True) -> Mask:
     """The cells of people that stay covered whatever a mask of objects (rows, columns) says. It may have slipped.
 
-    These are heads, the fringe of those whose head is unknown, and all of somebody who is mostly in the mask.
+    These are heads, the fringe of those whose head is unknown, and all of somebody who is mostly in the mask. Unless a
+    user has given it, a quarter of them counts as most, and so does any part if their head is unknown.
     """
     grid, cells = (objects.shape[0], objects.shape[1]), np.zeros_like(objects)
     for person in people:
@@ -88,7 +89,8 @@ def protected(people: Iterable[Subject], objects: Mask, margin: float) -> Mask:
                 view.without_guesses().silhouette_in(whole(grid)),
                 (*HEAD, FRINGE) if view.head is None else HEAD,
             )
-            is_taken = 2 * (body & objects).sum() >= body.sum()
+            most = 0.5 if is_given else 0.0 if view.head is None else 0.25
+            is_taken = (body & objects).sum() >= most * body.sum()
             parts = tuple(range(1, FRINGE + 1)) if is_taken else parts
             # What is probably nobody, and only assumed to be there, gives way to an object that is seen.
             cells |= cells_of([view], grid, parts if view.number or not view.is_assumed else HEAD, margin)

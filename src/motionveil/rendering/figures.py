@@ -45,7 +45,8 @@ WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (1
 TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
-_MUTED = 0.75  # share of grey in the top of a large, wholly vague figure
+_MUTED = 0.9  # share of grey in the top of a large, wholly vague figure
+_ABOVE = 20  # levels by which that grey is brighter than a dark scene
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
@@ -119,9 +120,6 @@ def layers_of(
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
     head = None if person.head is None else Head(*person.head.tolist())
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others)
-    # Vague shapes often change their owner. Muted colours keep that calm.
-    muted = _MUTED * person.vagueness * min(1.0, max(person.shares.shape) / min(person.grid) * 2) ** 2
-    outfit = outfit._replace(top=[each + muted * (120 - each) for each in outfit.top])
     yield (body := _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale))
     if head is not None:
         yield heads.layer(head, scale)
@@ -137,6 +135,13 @@ def layers_of(
         elif side.opacity:
             layer = limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))
             yield behind(_under_sleeve(layer, side, reach), body, side.hidden)._replace(opacity=side.opacity)
+
+
+def muted(outfit: Outfit, person: Silhouette, brightness: float) -> Outfit:
+    """The clothes of somebody in a scene of this mean grey level. Vague shapes often change, and must not stand out."""
+    share = _MUTED * person.vagueness * min(1.0, max(person.shares.shape) / min(person.grid) * 2) ** 2
+    grey = min(120.0, brightness + _ABOVE)
+    return outfit._replace(top=[each + share * (grey - each) for each in outfit.top])
 
 
 def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:

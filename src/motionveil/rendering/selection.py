@@ -62,8 +62,9 @@ class Where:
 
     Attributes:
         hide: Names of templates and groups; may be empty.
-        keep_masks: Masks of objects that stay visible in front of people, see `follow_objects`. They never uncover a
-            head that was found, most of a person, or anything else that is hidden.
+        cover_held: Cover what is in front of people too. Otherwise, what they hold stays visible if it is recognised.
+        keep_masks: Masks of objects that stay visible in front of people, see `follow_objects`. Neither they nor
+            held things uncover a head that was found, most of a person, or anything else that is hidden.
         areas: Shapes to hide as well.
         masks: Masks to hide as well, read by `MaskVideo`.
         objects: Objects to hide as well, by names that `Settings.detector` knows, such as ``("car", "tv")``.
@@ -96,6 +97,7 @@ class Where:
     only_people: tuple[int, ...] = ()
     strength: float = 1.0
     keep_masks: tuple[str | Path, ...] = ()
+    cover_held: bool = False
 
     def __post_init__(self) -> None:
         if isinstance(self.objects, str):
@@ -178,7 +180,10 @@ class Selection:
                 clip, kept = self._with_subjects(clip, found, choice)
                 spared += kept
                 if objects:
-                    clip = self._with_objects(clip, found, reduce(np.maximum, objects) > 0.5)
+                    clip = self._with_objects(clip, found, reduce(np.maximum, objects) > 0.5, is_given=True)
+                if self._shows_held and any(each.held is not None for each in found):
+                    held = np.stack([_held_in(each, clip.frames.shape[1:3]) for each in found])
+                    clip = self._with_objects(clip, found, held, is_given=False)
             yield replace(self._combined(clip, hidden, spared), plates=tuple(map(plates, clip.flow_to_previous or ())))
         for stream in chain(*streams):  # they check their times and lengths at the end
             next(stream, None)
@@ -213,16 +218,24 @@ class Selection:
         clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
         return clip, [1 - full([~mask for mask in kept])] if self.where.keeps_people else []
 
-    def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask) -> Clip:
-        """Uncover the objects (T, H, W) of `Where.keep_masks`."""
+    @property
+    def _shows_held(self) -> bool:
+        """If only a part of people is hidden, a wrong outline could uncover all of it."""
+        is_covered = self.where.cover_held or self.where.inverse or self.where.whole_frame or self.on_ground
+        return not is_covered and {*BODY_PARTS} <= {*self.labels}
+
+    def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask, *, is_given: bool) -> Clip:
+        """Uncover objects (T, H, W), except where that could expose somebody. is_given: see `protected`."""
         assert clip.opacity is not None
         kept = objects.astype(np.float32)
         for mask, frame in zip(kept, frames, strict=True):
             people = (each for each in frame.subjects if each.views[0].label == PERSON)
-            cells = protected(people, imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid))
+            on_grid, margin = imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid)
+            cells = protected(people, on_grid, margin, is_given=is_given)
             for _, thing in self._things(frame.subjects, frame.grid):
                 cells |= thing
             mask[at_full_size(cells, mask.shape) > 0] = 0
+        kept = kept if clip.kept is None else np.maximum(kept, clip.kept)
         return replace(clip, opacity=clip.opacity * (1 - kept), kept=kept)
 
     def _cells(
@@ -284,6 +297,11 @@ def _views(subjects: Iterable[Subject]) -> Iterator[Detection]:
     return (view for subject in subjects for view in subject.views)
 
 
+def _held_in(frame: SceneFrame, size: tuple[int, int]) -> Mask:
+    """The pixels (height, width) that lie well within what people hold."""
+    return np.zeros(size, bool) if frame.held is None else at_full_size(~frame.held, size) == 0
+
+
 def _figure(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array:
     """An entry of `Clip.what` in which all that has an opacity (H, W) of at least 0.5 has a label."""
     labels = 0 if what is None else imaging.resize_map(what, (opacity.shape[0], opacity.shape[1]))
@@ -298,7 +316,8 @@ def _frame_at(frames: Iterator[SceneFrame], time: float) -> SceneFrame:
 
 
 def _merged(frames: Sequence[SceneFrame]) -> SceneFrame:
-    return replace(frames[0], subjects=[subject for frame in frames for subject in frame.subjects])
+    held = next((each.held for each in frames if each.held is not None and each.grid == frames[0].grid), None)
+    return replace(frames[0], subjects=[subject for frame in frames for subject in frame.subjects], held=held)
 
 
 class _Choice:

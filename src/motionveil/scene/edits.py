@@ -11,7 +11,14 @@ from typing import Any, Literal, get_args
 from .scene import PERSON, Detection, Doubt, Keyframe, Sighting, Track, joined_spans, united
 
 Kind = Literal["remove", "relabel", "draw", "trust", "dismiss", "choose"]
-_CHOICES = {"hide": list, "keep_people": list, "only_people": list, "filler": str, "expressions": bool}
+_CHOICES = {
+    "hide": list,
+    "keep_people": list,
+    "only_people": list,
+    "cover_held": bool,
+    "filler": str,
+    "expressions": bool,
+}
 _JOINED = 0.25  # seconds between two periods of a track that count as one
 
 

@@ -10,7 +10,7 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import distance_transform
 from .keypoints import (
     ANKLE,
@@ -144,12 +144,13 @@ class Subject:
 
 @dataclass(frozen=True, eq=False)
 class SceneFrame:
-    """What a scene says about one frame. time: in seconds. flow: see `Keyframe.flows`; None if a shot begins."""
+    """What a scene says about one frame. time: in seconds. flow, held: see `Keyframe`."""
 
     time: float
     grid: tuple[int, int]
     flow: Float32Array | None
     subjects: Sequence[Subject]
+    held: Mask | None = None
 
 
 def _morphed(first: UInt8Array, last: UInt8Array, weight: float) -> Float32Array:
@@ -174,10 +175,14 @@ def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:
             for index, (to_before, to_next) in enumerate(flows):
                 share = (index + 1) / len(keyframe.times)
                 sides = [(before, to_before, 1 - share), (keyframe, to_next, share)]
-                yield SceneFrame(keyframe.times[index], keyframe.grid, keyframe.flows[index], _between(sides))
-        subjects = [Subject([each], [1.0]) for each in keyframe.detections]
-        yield SceneFrame(keyframe.time, keyframe.grid, None if keyframe.flows is None else keyframe.flows[-1], subjects)
+                yield _frame_of(keyframe, index, _between(sides))
+        yield _frame_of(keyframe, -1, [Subject([each], [1.0]) for each in keyframe.detections])
         before = keyframe
+
+
+def _frame_of(keyframe: Keyframe, index: int, subjects: Sequence[Subject]) -> SceneFrame:
+    flow, held = (None if each is None else each[index] for each in (keyframe.flows, keyframe.held))
+    return SceneFrame(keyframe.times[index], keyframe.grid, flow, subjects, held)
 
 
 def frame_at(scene: Scene, time: float) -> SceneFrame:

@@ -143,6 +143,7 @@ class Keyframe:
         detections: Who and what is in it.
         is_fading: Whether one picture dissolves into another in these frames.
         unexplained: Like `changed`, but apart from all motion that the flow has followed. Only refinement needs it.
+        held: (n, rows, columns), the cells of things that people hold, at each of `times`. None if there are none.
     """
 
     index: int
@@ -152,6 +153,7 @@ class Keyframe:
     detections: tuple[Detection, ...] = ()
     is_fading: bool = False
     unexplained: Mask | None = field(default=None, repr=False)
+    held: Mask | None = field(default=None, repr=False)
 
     @property
     def time(self) -> float:

@@ -236,7 +236,7 @@ class Scene:
 
     @property
     def choices(self) -> dict[str, Any]:
-        """What to hide and how, as far as edits say: `hide`, `keep_people`, `only_people`, `filler`, `expressions`."""
+        """What to hide and how, as far as edits say: attributes of `Where`, `filler` and `expressions`."""
         return {name: value for edit in self.edits for name, value in edit.choices.items()}
 
     def add(self, keyframes: Iterable[Keyframe]) -> None:
@@ -329,13 +329,15 @@ def _writing(name: str) -> Iterator[None]:
 
 
 def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
-    """A keyframe as a row of a scene, without its index. Of its masks, one cell in four is kept.
+    """A keyframe as a row of a scene, without its index. Of its changes, one cell in four is kept.
 
     small: compress it with bzip2, which saves a fifth of the space, and takes several times as long as zlib.
     """
     arrays: dict[str, Any] = {"changed": np.packbits(keyframe.changed[::2, ::2])}
     if keyframe.unexplained is not None:
         arrays["unexplained"] = np.packbits(keyframe.unexplained[::2, ::2])
+    if keyframe.held is not None:
+        arrays["held"] = np.packbits(keyframe.held, 2)
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
         steps, zero = np.rint(keyframe.flows * FLOW_STEPS).astype(np.int16), np.int16(0)
@@ -362,7 +364,9 @@ def decoded(index: int, data: bytes) -> Keyframe:
     times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
     changed = _unpacked(arrays["changed"], rows, columns)
     unexplained = _unpacked(arrays["unexplained"], rows, columns) if "unexplained" in arrays else None
-    flows = arrays.get("flows")
+    flows, held = arrays.get("flows"), arrays.get("held")
+    if held is not None:
+        held = np.unpackbits(held.reshape(len(times), rows, -(-columns // 8)), 2, columns).view(bool)
     if flows is not None:
         low, high = flows.reshape(2, len(times), *flows.shape[2:4], 2).astype(np.int32)
         steps = (high << 7 | low >> 1) ^ -(low & 1)
@@ -380,7 +384,8 @@ def decoded(index: int, data: bytes) -> Keyframe:
         detections.append(Detection(cells=cells, **floats, **record))
         if not 0 <= detections[-1].vagueness <= 1:
             raise ValueError
-    return Keyframe(index, tuple(map(float, times)), flows, changed, tuple(detections), bool(is_fading), unexplained)
+    times = tuple(map(float, times))
+    return Keyframe(index, times, flows, changed, tuple(detections), bool(is_fading), unexplained, held)
 
 
 def _unpacked(bits: UInt8Array, rows: int, columns: int) -> Mask:

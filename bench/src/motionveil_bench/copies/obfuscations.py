@@ -220,7 +220,7 @@ def _secure(filler: str, **options: Any) -> Preset:
     return replace(PRESETS["secure"], name=f"secure, {filler}").with_filler(filler, **options)
 
 
-_PERSON = Where(hide=("person",))
+_PERSON = Where(hide=("person",), cover_held=True)  # a ball would give away the action, also in the controls
 _FACE = Where(hide=("face",))
 _WHOLE = Where(hide=(), whole_frame=True)
 # The selections of Ilic et al.: for KTH and SBU, and for IPN.
@@ -258,8 +258,8 @@ OBFUSCATIONS: dict[str, Obfuscation] = {
     "static_noise": Obfuscation(_secure("static_noise"), _WHOLE),
     # The presets (`secure` as it was with noise), and Fig. 8: the same with i.i.d. noise.
     "secure": Obfuscation(_SECURE.with_filler("motion_noise"), _PERSON),
-    STAND_IN: Obfuscation(_SECURE, _PERSON),
-    "skeleton": Obfuscation(_secure("skeleton"), _PERSON),
+    STAND_IN: Obfuscation(_SECURE, Where()),
+    "skeleton": Obfuscation(_secure("skeleton"), Where()),
     "figure_ground": Obfuscation(PRESETS["figure_ground"], _PERSON),
     "secure_iid": Obfuscation(_secure("iid_noise", statistics="wide"), _PERSON),
     "paper": Obfuscation(PRESETS["paper"], _KTH),

@@ -33,6 +33,7 @@ class Selection(TypedSettings):
     masks: str = ""  # folder with masks of all sources, which are hidden as well, see `counterpart`
     whole_frame: bool = False
     inverse: bool = False
+    cover_held: bool = True
     strength: Annotated[float, Meta(gt=0, le=1)] = 1.0  # opacity multiplier
     opacity: tuple[float, float] | None = None  # saliency at which opacity starts to rise, and at which it is 1
     margin: float | None = None  # for this, `hold` and `combine`, see `Coverage`
@@ -68,9 +69,8 @@ def read_selective(
             preset = preset.with_filler("motion_noise")
         changed = _changed(preset, given, table)
         masks = ((folder or Path()) / given.masks,) if given.masks else ()
-        chosen = Where(
-            hide=given.hide, masks=masks, whole_frame=given.whole_frame, inverse=given.inverse, strength=given.strength
-        )
+        names = "hide", "whole_frame", "inverse", "cover_held", "strength"
+        chosen = Where(masks=masks, **{name: getattr(given, name) for name in names})
         if given.hide:
             check_hidden(given.hide, library or built_in_library())
     except MotionveilError as error:

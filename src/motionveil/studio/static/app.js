@@ -296,6 +296,7 @@ function showPanel() {
   $("parts").value = hide.filter((name) => name !== "plate" && name !== "text").join();
   $("filler").value = choices.filler ?? "stand_in";
   [$("plate").checked, $("text").checked, $("expressions").checked] = [hide.includes("plate"), hide.includes("text"), choices.expressions ?? true];
+  $("held").checked = !choices.cover_held;
   [$("audio-choice").hidden, $("create").hidden, $("download").hidden, $("exports").hidden] = [!hasAudio, hasResult, !hasResult, !tracks];
   Object.assign($("create"), { disabled: !!task, textContent: isImage ? "Create image" : "Create video" });
   $("download").href = url("/files/result");
@@ -361,7 +362,7 @@ for (const link of all("[data-file=slp]")) link.onclick = (event) => {
 };
 $("look").onchange = (event) => {
   const hide = [...$("parts").value.split(","), ...["plate", "text"].filter((name) => $(name).checked)];
-  if (event.target !== $("audio")) act("choose", { choices: { hide, filler: $("filler").value, expressions: $("expressions").checked } });
+  if (event.target !== $("audio")) act("choose", { choices: { hide, filler: $("filler").value, expressions: $("expressions").checked, cover_held: !$("held").checked } });
   else act("choose"); // the result is out of date
 };
 $("all").onclick = () => act("choose", { choices: { keep_people: [], only_people: [] } });

@@ -1,0 +1,88 @@
+"""What people hold stays visible, and nothing of them."""
+
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+import pytest
+
+from motionveil import Rectangle
+from motionveil._core.types import Mask, UInt8Array
+from motionveil.analysis.sources import TORSO
+from motionveil.pipeline.methods import where_in
+from motionveil.rendering.cover import protected
+from motionveil.scene.edits import Edit
+from motionveil.scene.frames import Subject
+from motionveil.scene.scene import Detection
+from motionveil.scene.storage import Scene, decoded, encoded
+
+from .world import RED, THING, TOP, ColourFinder, covered, film, pixels_of, scene_of
+
+COUNT = 50
+
+
+def juggling(frames: range = range(COUNT), top: int = 60) -> tuple[UInt8Array, Mask]:
+    """Somebody with a ball that jumps in front of them in these frames, and the middle of the ball."""
+    video, ball = film(COUNT, (RED, lambda t: 100)), np.zeros((COUNT, 120, 240), bool)
+    for index in frames:
+        row = top + 4 * abs(index % 8 - 4) * (top > TOP + 15)
+        video[index, row : row + 10, 105:115], ball[index, row + 2 : row + 8, 107:113] = THING, True
+    return video, ball
+
+
+def with_heads(frames: UInt8Array) -> Scene:
+    return scene_of(frames, ColourFinder(has_heads=True))
+
+
+@pytest.mark.parametrize("first", [1, 7])
+def test_a_ball_is_visible_in_every_frame_and_its_owner_in_none(first: int) -> None:
+    frames, ball = juggling(range(first, COUNT))
+    cover = covered(frames, with_heads(frames))
+    assert not cover[ball].any()
+    assert cover[pixels_of(frames, RED)].all()
+
+
+@pytest.mark.parametrize("moment", [range(1), range(19, 22)])
+def test_what_looks_like_a_thing_for_a_moment_stays_covered(moment: range) -> None:
+    frames, _ = juggling(moment)
+    assert all(each.held is None for each in scene_of(frames).keyframes())
+
+
+def test_nothing_shows_in_front_of_somebody_whose_head_is_unknown() -> None:
+    body, ball = Detection(0, 0, np.full((60, 20), TORSO, np.uint8), 0.9, number=1), np.zeros((100, 100), bool)
+    ball[20:30, 5:15] = True
+    assert [protected([Subject([body], [1.0])], ball, 0, is_given=each)[ball].all() for each in (False, True)] == [
+        True,
+        False,
+    ]
+
+
+def test_a_head_that_looks_like_a_ball_stays_covered() -> None:
+    frames, ball = juggling(top=TOP + 3)
+    scene = with_heads(frames)
+    assert any(each.held is not None for each in scene.keyframes())
+    assert covered(frames, scene)[ball].all()
+
+
+@pytest.mark.parametrize("where", [{"cover_held": True}, {"areas": (Rectangle(90, 0, 40, 120),)}])
+def test_a_ball_can_be_hidden(where: dict[str, Any]) -> None:
+    frames, ball = juggling()
+    assert covered(frames, with_heads(frames), **where)[ball].all()
+
+
+def test_an_outline_that_spills_over_its_owner_is_dropped() -> None:
+    frames, _ = juggling()
+    frames[25:32, 58:84, 104:116] = THING
+    assert covered(frames, with_heads(frames))[25:32, 58:84, 104:116].all()
+
+
+def test_the_choice_in_a_scene_counts_unless_another_is_given() -> None:
+    (scene := with_heads(juggling()[0])).edit(Edit("choose", choices={"cover_held": True}))
+    assert (where_in(scene, cover_held=None).cover_held, where_in(scene, cover_held=False).cover_held) == (True, False)
+
+
+def test_a_scene_with_masks_of_the_wrong_shape_is_damaged() -> None:
+    *_, keyframe = scene_of(juggling()[0]).keyframes()
+    assert keyframe.held is not None
+    with pytest.raises(ValueError, match="reshape"):
+        decoded(0, encoded(replace(keyframe, held=keyframe.held[:, 1:])))
