@@ -51,10 +51,8 @@ def test_what_looks_like_a_thing_for_a_moment_stays_covered(moment: range) -> No
 def test_nothing_shows_in_front_of_somebody_whose_head_is_unknown() -> None:
     body, ball = Detection(0, 0, np.full((60, 20), TORSO, np.uint8), 0.9, number=1), np.zeros((100, 100), bool)
     ball[20:30, 5:15] = True
-    assert [protected([Subject([body], [1.0])], ball, 0, is_given=each)[ball].all() for each in (False, True)] == [
-        True,
-        False,
-    ]
+    assert protected([Subject([body], [1.0])], ball, 0, is_given=False)[ball].all()
+    assert not protected([Subject([body], [1.0])], ball, 0, is_given=True).any()
 
 
 def test_a_head_that_looks_like_a_ball_stays_covered() -> None:
@@ -72,8 +70,8 @@ def test_a_ball_can_be_hidden(where: dict[str, Any]) -> None:
 
 def test_an_outline_that_spills_over_its_owner_is_dropped() -> None:
     frames, _ = juggling()
-    frames[25:32, 58:84, 104:116] = THING
-    assert covered(frames, with_heads(frames))[25:32, 58:84, 104:116].all()
+    frames[25:32, 58:90, 100:120] = THING
+    assert covered(frames, with_heads(frames))[25:32, 58:90, 100:120].all()
 
 
 def test_the_choice_in_a_scene_counts_unless_another_is_given() -> None:
