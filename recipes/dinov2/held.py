@@ -30,7 +30,7 @@ def held_views(photos: Sequence[Photo], count: int, folder: Path) -> Iterator[Vi
     chosen = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
     things = [*cut_outs((each for each in photos if _class_of(each) in chosen["alone"]), folder)]
     holding = [*_with_things(map(_labelled, photos), chosen["boxes"])]
-    things += (_cut_out(each, each.who == THING) for each in holding)
+    things += (_cut_out(each, np.array(each.who) == THING) for each in holding)
     sources = {name: list[Photo]() for name in _SOURCES} | {"holding": holding}
     for each in (_labelled(each) for each in photos if _class_of(each) not in (*chosen["alone"], *chosen["boxes"])):
         sources.get(each.name.split("/")[0], sources[each.domain]).append(each)
@@ -68,9 +68,9 @@ def _view(photo: Photo, things: Sequence[UInt8Array], people: Sequence[Photo], r
     image, labels, _ = close_up(photo, (columns * PATCH, rows * PATCH), random, (2.0, 12.0))
     # If only things were pasted, they could be told by their edges.
     for _ in range(random.choice(3, p=[0.45, 0.4, 0.15])):
-        _add(_piece(people[random.integers(len(people))], random), BODY, image, labels, random)
+        _add(_piece(people[int(random.integers(len(people)))], random), BODY, image, labels, random)
     for _ in range(0 if THING in labels else random.choice(3, p=[0.2, 0.45, 0.35])):
-        thing = _ball(random) if random.random() < 0.22 else things[random.integers(len(things))]
+        thing = _ball(random) if random.random() < 0.22 else things[int(random.integers(len(things)))]
         if thing.shape[0] != thing.shape[1] and random.random() < 0.35:  # seen from the edge, or as a slender tool
             factors = np.roll([1, random.uniform(0.2, 0.7)], int(thing.shape[0] > thing.shape[1]))
             thing = np.asarray(cv2.resize(thing, np.ceil(factors * thing.shape[1::-1]).astype(int).tolist()))
@@ -101,7 +101,7 @@ def _ball(random: np.random.Generator) -> UInt8Array:
         np.minimum(abs(points[..., :2]).min(2), abs(abs(points[..., 0]) - 0.7)) < 0.025,
         np.sin(random.uniform(3, 9) * points[..., 0] + 2 * np.sin(3 * points[..., 1])) > 0.4,
     )
-    usual = [(235, 235, 230), (235, 235, 230), (190, 90, 45), (215, 225, 70), random.uniform(20, 255, 3)]
+    usual = np.array([(235, 235, 230), (235, 235, 230), (190, 90, 45), (215, 225, 70), random.uniform(20, 255, 3)])
     ground, ink = usual[random.integers(len(usual))], random.uniform(0, 230, 3) * random.random()
     colours = np.where(patterns[random.integers(len(patterns))][..., None], ink, ground)
     light = np.array([random.normal(0, 0.5), random.uniform(-1.2, 0), 0.8])

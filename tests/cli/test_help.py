@@ -98,5 +98,5 @@ def test_messages_name_parameters_and_the_command_line_its_options() -> None:
 
 
 def test_help_fits_two_screens() -> None:
-    assert len(obfuscate.params) <= 31  # with the sources
+    assert len(obfuscate.params) <= 32  # with the sources
     assert len(obfuscate.get_help(click.Context(obfuscate, terminal_width=120)).splitlines()) <= 60

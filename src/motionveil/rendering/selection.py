@@ -182,7 +182,7 @@ class Selection:
                 if objects:
                     clip = self._with_objects(clip, found, reduce(np.maximum, objects) > 0.5, is_given=True)
                 if self._shows_held and any(each.held is not None for each in found):
-                    held = np.stack([_held_in(each, clip.frames.shape[1:3]) for each in found])
+                    held = np.stack([_held_in(each, (clip.frames.shape[1], clip.frames.shape[2])) for each in found])
                     clip = self._with_objects(clip, found, held, is_given=False)
             yield replace(self._combined(clip, hidden, spared), plates=tuple(map(plates, clip.flow_to_previous or ())))
         for stream in chain(*streams):  # they check their times and lengths at the end
