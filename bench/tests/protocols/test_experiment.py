@@ -202,7 +202,7 @@ def test_selective_obfuscations_of_its_own(tmp_path: Path) -> None:
     assert experiment.every_obfuscator() == ("original", "calm", "as_it_is", "blur_strong", "pixelate_16")
     assert experiment.selective["as_it_is"] == OBFUSCATIONS["secure"]
     calm = experiment.selective["calm"]
-    assert calm.where == Where(hide=("head", "hand"))
+    assert calm.where == Where(hide=("head", "hand"), cover_held=True)
     assert calm.preset == replace(
         PRESETS["secure"].with_filler("motion_noise"),
         name="secure, changed",
