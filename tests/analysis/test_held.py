@@ -42,6 +42,15 @@ def test_a_ball_is_visible_in_every_frame_and_its_owner_in_none(first: int) -> N
     assert cover[pixels_of(frames, RED)].all()
 
 
+@pytest.mark.parametrize(("colour", "is_visible"), [(np.add(THING, (9, -9, -9)), True), (RED, False)])
+def test_a_ball_that_the_network_misses_is_visible_where_it_looks_the_same(colour: Any, is_visible: bool) -> None:
+    frames, ball = juggling()
+    frames[30][(frames[30] == THING).all(2)] = colour
+    cover = covered(frames, with_heads(frames))
+    assert (cover[30][ball[30]] != is_visible).all()
+    assert cover[pixels_of(frames, RED)].all()
+
+
 @pytest.mark.parametrize("moment", [range(1), range(19, 22)])
 def test_what_looks_like_a_thing_for_a_moment_stays_covered(moment: range) -> None:
     frames, _ = juggling(moment)

@@ -6,12 +6,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, UInt8Array
 from ..scene.motion import grown
-from ..scene.scene import PERSON, Box, Detection, Keyframe, area, cropped, shared_cells, union
+from ..scene.scene import PERSON, Box, Detection, Keyframe, area, cropped, shared_cells, slices, union, united
 from .keyframes import Frame
 
 _HINT, _OUTLINE, _AGAIN, _SURE = -1.0, 0.0, 0.8, 2.2  # logits: for a close look, of outlines, of known and new things
@@ -20,8 +21,10 @@ _WIDE, _NARROW, _LEAST = 2.6, 1.7, 28  # sides of the latter, relative to the le
 _PEOPLE, _THINGS = 2, 2  # the most who are searched, and the most that are followed
 _LARGE = 0.25  # least length of somebody who is searched, relative to the short side
 _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
+_WHOLE = 0.75  # share of its last view that must be found again
+_RIM, _ALIKE = 0.15, 36  # share of its radius that may show its surroundings; and levels by which it may differ
 _WITNESSES = 4  # frames of a stretch in which a thing must be sure
-_PATIENCE = 0.3  # seconds for which a lost thing is looked for
+_PATIENCE, _BLURRED = 0.3, 0.13  # seconds for which a lost thing is looked for, and for which a match is enough
 Look = Callable[[UInt8Array, Box, int], Float32Array]  # the logits of things in a window, seen with so many patches
 
 
@@ -94,23 +97,45 @@ def _new(hint: Detection, frame: Frame, known: Sequence[_Seen], look: Look) -> _
 def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_Seen]:
     """Yield a thing in those of the frames in which it is seen, until it is lost.
 
-    A faint sighting, as of a ball that is blurred by a kick, counts between clear ones if it touches either.
+    The network misses all or part of a thing that motion blurs. Then it is where the picture matches its last view.
     """
-    usual, faint = last.thing, list[_Seen]()
+    usual, place, time = last.thing, last.thing, last.frame.time  # at which the network last saw any of it
     for frame in frames:
-        thing = _nearest(last.thing, frame, look, _WIDE, usual)
+        thing = _nearest(place, frame, look, _WIDE, usual)
         if thing is None or thing.score < _SURE:  # it is recognised better from nearer
-            thing = _nearest(thing or last.thing, frame, look, _NARROW, usual) or thing
-        if thing is not None and thing.score >= (_AGAIN if shared_cells(thing, last.thing) else _SURE):
-            yield from (
-                each for each in faint if shared_cells(each.thing, thing) or shared_cells(each.thing, last.thing)
-            )
-            last, faint = _Seen(thing, frame), []
-            yield last
-        elif abs(frame.time - last.frame.time) > _PATIENCE:
+            thing = _nearest(thing or place, frame, look, _NARROW, usual) or thing
+        if thing is not None and thing.score < (_AGAIN if shared_cells(thing, place) else _SURE):
+            thing = None
+        time = frame.time if thing else time
+        if abs(frame.time - time) > _PATIENCE:
             return
+        is_whole = thing is not None and thing.cells.sum() >= _WHOLE * last.thing.cells.sum()
+        match = None if is_whole else _matched(last, place, frame)
+        if match is not None and (thing is None or shared_cells(thing, match)):
+            place = united(match, thing or match)
+            yield from [_Seen(place, frame)] if abs(frame.time - time) <= _BLURRED else ()
         elif thing is not None:
-            faint.append(_Seen(thing, frame))
+            yield (last := _Seen(place := thing, frame))
+
+
+def _matched(view: _Seen, place: Detection, frame: Frame) -> Detection | None:
+    """The cells near a place that look like the inside of a thing in another frame; None unless nearly all do."""
+    grid, (height, width) = frame.grey.shape, view.thing.cells.shape
+    depths = imaging.distance_transform(np.pad(view.thing.cells > 0, 1))[1:-1, 1:-1]
+    inside = depths > _RIM * depths.max()
+    if (window := grown(place.box, max(height, width), grid)) is None or inside.sum() < _LEAST:
+        return None
+    template = imaging.resize_image(view.frame.bright, grid)[slices(view.thing.box)]
+    picture = imaging.resize_image(frame.bright, grid)[slices(window)]
+    errors = cv2.matchTemplate(picture, template, cv2.TM_SQDIFF, mask=inside.view(np.uint8)) / inside.sum()
+    least, _, (x, y), _ = cv2.minMaxLoc(errors)
+    if (errors < least + _ALIKE**2 / 2).sum() > inside.sum() / 2:  # a white ball matches anywhere on a white shirt
+        return None
+    differences = imaging.smooth(cv2.absdiff(picture[y : y + height, x : x + width], template), 1.0).max(2)
+    is_alike = cv2.morphologyEx((differences < _ALIKE).view(np.uint8), cv2.MORPH_CLOSE, np.ones((5, 5), np.uint8))
+    cells = inside & is_alike.view(bool)  # the pattern on a ball turns
+    is_found = cells.sum() >= _WHOLE * inside.sum()
+    return cropped(cells.view(np.uint8), (window[0] + x, window[1] + y, 0, 0), 0) if is_found else None
 
 
 def _nearest(
