@@ -148,3 +148,9 @@ def test_small_faces_in_a_video_call_get_heads(finder: PeopleFinder, cases_dir: 
 def test_the_head_of_a_man_on_a_bed_is_named(finder: PeopleFinder, data_dir: Path) -> None:
     people = finder(frames_at(data_dir / "judge" / "clips" / "lying_on_bed.mp4", [104])[104])
     assert any(np.isin(each.within((164, 160, 172, 168)), HEAD).any() for each in people)
+
+
+def test_the_wheels_of_a_passing_car_are_no_people(finder: PeopleFinder, data_dir: Path) -> None:
+    frame = frames_at(data_dir / "judge" / "clips" / "pexels_seg.mp4", [69])[69]
+    people, _ = finder.find(frame, [(158, 202, 174, 218)])
+    assert not union(people, grid_of(*frame.shape[:2]))[195:225, 150:180].any()

@@ -226,9 +226,13 @@ class PeopleFinder:
         return [(left, top, right + 1, bottom + 1) for left, top, right, bottom in boxes.astype(int).tolist()]
 
     def _close_look(
-        self, frame: UInt8Array, box: Box, opinion: Opinion, *, may_ask: bool
+        self, frame: UInt8Array, box: Box, opinion: Opinion, *, may_ask: bool, is_widened: bool = False
     ) -> tuple[list[Detection], Opinion]:
-        """The people in a box, from a crop around it. may_ask: whether DINOv2 adds to its opinion in case of doubt."""
+        """The people in a box, from a crop around it. may_ask: whether DINOv2 adds to its opinion in case of doubt.
+
+        Without its surroundings, a wheel passes for a face. So a crop that cuts through what it finds is widened,
+        and then DINOv2 must agree.
+        """
         (window, half), inside = window_around(box, opinion.grid), grown(box, 2, opinion.grid)
         if window is None or inside is None:
             return [], opinion
@@ -240,7 +244,10 @@ class PeopleFinder:
             ]
 
         people = within(_mixed(segmentation, opinion, window, self.thresholds))
-        if may_ask and _is_small(box, opinion.grid) and people and all(each.score < _SURE for each in people):
+        if not is_widened and any(_is_cut(each, window, opinion.grid) for each in people):
+            return self._close_look(frame, window, opinion, may_ask=may_ask, is_widened=True)
+        is_doubtful = may_ask and _is_small(box, opinion.grid) and all(each.score < _SURE for each in people)
+        if people and (is_doubtful or is_widened):
             opinion = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
             people = within(_mixed(segmentation, opinion, window, self.thresholds))
             people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
@@ -265,6 +272,12 @@ def window_around(box: Box, grid: tuple[int, int]) -> tuple[Box | None, int]:
 def _side_of(window: Box, half: int) -> int:
     """The short side in pixels of a close look at the result of `window_around`."""
     return round(_CROP * min(window[2] - window[0], window[3] - window[1]) / (2 * half))
+
+
+def _is_cut(person: Detection, window: Box, grid: tuple[int, int]) -> bool:
+    """Whether somebody small reaches two sides of a window. At the edge of the frame, there is no more to be seen."""
+    is_inside = np.not_equal(window, whole(grid)).all()
+    return _is_small(person.box, grid) and bool(is_inside and np.equal(person.box, window).sum() >= 2)
 
 
 def _is_small(box: Box, grid: tuple[int, ...]) -> bool:
