@@ -49,6 +49,7 @@ _MUTED = 0.9  # share of grey in the top of a large, wholly vague figure
 _ABOVE = 20  # levels by which that grey is brighter than a dark scene
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
+_WAIST = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
 # From where to where a piece beyond the bones comes to be drawn: its length in upper arms, that length relative to the
 # root of its area, and its share of the silhouette.
@@ -292,6 +293,10 @@ def _body(
             shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         _add_trousers(colours, cloth.waist, outfit, window)
+        if _WAIST[0] < cloth.waist.share < _WAIST[1]:  # a leg that is raised or hangs down crosses a straight waist
+            legs = blurred(part([_LEG]), 0.05 * size) / (blurred(whole, 0.05 * size) + np.float32(1))
+            legs = (4 * legs - 2.6).clip(0, 1) * np.float32(np.interp(cloth.waist.share, (_WAIST[0], 0.45), (0, 1)))
+            colours = cv2.blendLinear(np.full_like(colours, outfit.trousers), colours, legs, 1 - legs)
     if pose.sides:
         shape = _fitted(shape, pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
