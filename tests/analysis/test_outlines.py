@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.outlines import with_calm_outlines
+from motionveil.analysis.votes import voted
 from motionveil.rendering.cover import cells_of
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, Detection, Keyframe
@@ -32,7 +32,7 @@ def middle(usual: Detection, odd: Detection, *, is_new: bool = False, cuts: tupl
         motion = None if index in cuts else flows
         keyframes.append(Keyframe(index, (index / 5,), motion, np.ones(GRID, bool), (person,), False, unexplained))
     stored = (decoded(each.index, encoded(each)) for each in keyframes)
-    return decoded(5, encoded([*with_calm_outlines(stored)][5])).detections[0]
+    return decoded(5, encoded([*voted(stored)][5])).detections[0]
 
 
 def columns(person: Detection) -> int:
@@ -60,10 +60,10 @@ def test_what_is_lost_for_a_moment_is_drawn_as_far_as_it_is_covered(rest: int, d
 
 @pytest.mark.parametrize(("usual", "odd"), [(0, ARM), (ARM, FRINGE)])
 def test_single_parts_and_those_who_are_kept_stay_as_they_were_found(usual: int, odd: int) -> None:
-    voted, found = middle(body(usual), body(odd)), replace(body(odd), left=5 * STEP)
+    elected, found = middle(body(usual), body(odd)), replace(body(odd), left=5 * STEP)
     for parts in [ARM], [FRINGE], range(1, FRINGE):
-        assert np.array_equal(cells_of([voted], GRID, parts), cells_of([found], GRID, parts))
-    assert np.array_equal(voted.as_drawn().within(found.box), found.cells)
+        assert np.array_equal(cells_of([elected], GRID, parts), cells_of([found], GRID, parts))
+    assert np.array_equal(elected.as_drawn().within(found.box), found.cells)
 
 
 def test_other_shots_have_no_vote() -> None:

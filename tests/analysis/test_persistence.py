@@ -319,3 +319,13 @@ def test_a_head_does_not_swell_for_a_moment_but_grows_with_an_approach(growth: f
     heads[:, 2] = radii + 4 * (abs(np.arange(41) - 20) < 2)
     keyframes = unblinking(keyframes_of([replace(walker(), head=each) for each in heads]), Tuning())
     assert np.allclose([np.array(each.detections[0].head)[2] for each in keyframes], radii, atol=0.5)
+
+
+def test_a_hand_that_is_missed_for_an_instant_swings_with_its_wrist() -> None:
+    people = [replace(walker(), number=1) for _ in range(11)]
+    for index, each in enumerate(people):
+        assert each.keypoints is not None
+        each.keypoints[WRIST, 0] += 15 * (index == 5)
+        each.keypoints[HANDS[0]] = (each.keypoints[WRIST] + np.linspace(0, (5, 10, 0, 0), 21)) * (index != 5)
+    before, now = (np.array(each.detections[0].keypoints) for each in [*smoothed(keyframes_of(people), Tuning())][4:6])
+    assert now[HANDS[0]][0, 0] - before[HANDS[0]][0, 0] == pytest.approx(15, abs=1)

@@ -2,11 +2,7 @@
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple, Protocol, Self, TypeVar
-
-from .._core.types import Float32Array
-from ..scene.motion import displacements
-from ..scene.scene import Keyframe
+from typing import Protocol, TypeVar
 
 
 class _HasTime(Protocol):
@@ -15,21 +11,6 @@ class _HasTime(Protocol):
 
 
 Timed = TypeVar("Timed", bound=_HasTime)
-
-
-class Step(NamedTuple):
-    """A keyframe with the flow from the one before it, and the flow back; with neither if a shot begins."""
-
-    time: float
-    keyframe: Keyframe
-    flows: tuple[Float32Array, ...]
-
-    @classmethod
-    def of(cls, keyframe: Keyframe) -> Self:
-        if keyframe.flows is None:
-            return cls(keyframe.time, keyframe, ())
-        to_first, to_last = displacements(keyframe.flows)
-        return cls(keyframe.time, keyframe, (to_last[0], to_first[-1]))
 
 
 def with_context(keyframes: Iterable[Timed], seconds: float) -> Iterator[tuple[Timed, list[Timed]]]:

@@ -12,7 +12,7 @@ import numpy as np
 
 from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
-from ..scene.keypoints import BODY, HANDS, KEYPOINTS, Head, reach_of, size_of_hand, with_sides_of
+from ..scene.keypoints import BODY, HANDS, KEYPOINTS, VISIBLE, WRIST, Head, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import displacements, grown, is_small, moved
 from ..scene.scene import (
     FRINGE,
@@ -29,11 +29,10 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .context import with_context
-from .limbs import with_calm_limbs
-from .outlines import with_calm_outlines
 from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
+from .votes import voted
 
 _HAND_AREA = 4.0  # of a hand with its forearm, at most, in squares of the length of its palm
 _REACH = 2.1  # keyframes before and after, at their usual distance
@@ -69,8 +68,8 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_with_open_eyes, with_context(keyframes, _EYES_SECONDS))
     keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
-    keyframes = with_calm_limbs(unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning))
-    return starmap(_with_vagueness, with_context(_with_jumps(with_calm_outlines(keyframes)), _VAGUE_SECONDS))
+    keyframes = unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning)
+    return starmap(_with_vagueness, with_context(_with_jumps(voted(keyframes)), _VAGUE_SECONDS))
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
@@ -293,6 +292,8 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
             samples = [*compress(samples, abs(sizes - np.median(sizes)) < np.log(GROWTH))]
         if (now := _at_present(samples, len(track))) is not None:
             keypoints[group] = _steadied(now, samples, _JITTER * float(np.ptp(now[:, :2], axis=0).max()) + 0.5)
+        if now is not None and group != BODY and all(time for time, _ in samples):
+            keypoints[group, :2] += _swing(known, WRIST + HANDS.index(group), group)
     samples = [(time, each.head[None]) for time, each in track if each.head is not None]
     with_faces = [(time, values) for time, values in samples if Head(*values[0]).eyes >= 0]
     samples = samples if _at_present(with_faces, len(track)) is None else with_faces
@@ -304,6 +305,14 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         is_bridged = all(time for time, _ in samples)
         head = head if not is_bridged or share_under(Head(*head.tolist()), person, range(1, FRINGE + 1)) > 0.4 else None
     return replace(person, keypoints=keypoints if keypoints.any() else None, head=head)
+
+
+def _swing(known: Sequence[Sample], wrist: int, hand: slice) -> Float32Array:
+    """The x and y by which a wrist is off the straight way between the keyframes that have its hand; 0 if unknown."""
+    samples = [(time, values[wrist]) for time, values in known if values[hand].any() and values[wrist, 2] >= VISIBLE]
+    now, between = [values[wrist] for time, values in known if not time], _at_present(samples, 0)
+    is_known = between is not None and now and now[0][2] >= VISIBLE
+    return (now[0] - between)[:2] if is_known else np.zeros(2, np.float32)
 
 
 def _at_present(samples: Sequence[Sample], count: int) -> Float32Array | None:

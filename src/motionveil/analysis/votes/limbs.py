@@ -1,0 +1,92 @@
+"""The vote on joints (Pfister et al., ICCV 2015). The pose network misplaces a limb in every twentieth keyframe."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from ... import imaging
+from ..._core.types import Float32Array
+from ...scene.keypoints import (
+    BODY,
+    COVERED,
+    ELBOW,
+    FAINT,
+    HANDS,
+    HIP,
+    KNEE,
+    SHOULDER,
+    VISIBLE,
+    WRIST,
+    reach_of,
+    with_sides_of,
+)
+from ...scene.scene import FRINGE, Detection, cropped, united, whole
+from .voters import Voter
+
+# A vote loses a factor of e for each of these, in upper arms. So a fast limb has only its own vote.
+_TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
+_AGREEING = 0.3  # upper arms between votes for the same place
+_SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
+_CLEAR = 0.7  # its confidence then
+_WIDTH = 0.36  # of a limb, in upper arms
+# The joints that move together. The second of each is the one that matters most.
+_TRUNK = np.array([SHOULDER, SHOULDER + 1, HIP, HIP + 1])
+_LIMBS = [np.arange(start + side, stop, 2) for start, stop in ((ELBOW, HIP), (KNEE, BODY.stop)) for side in (0, 1)]
+
+
+def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int, int]) -> Detection:
+    """Somebody whose joints are at the mean of the votes around the densest one. Their old places join the fringe."""
+    own, former = np.array(person.keypoints), np.zeros(grid, np.uint8)
+    keypoints, reach = own.copy(), reach_of(own)
+    votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
+    distances = imaging.distance_transform(~person.silhouette).clip(max=9_999)
+    for joints in (_TRUNK, *_LIMBS):
+        points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
+        logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)
+        apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
+        support = np.exp(logs + 2 * np.log(seen.clip(0.05)).mean(1) - apart**2)
+        best = support.sum(1).argmax()
+        keypoints[joints, :2] = np.average(points, 0, support[best])
+        if joints[1] in (WRIST, WRIST + 1) and own[HANDS[joints[1] % 2].start, 2] < VISIBLE:
+            # An arm that the network makes up is somewhere else each time.
+            share = np.average((seen[:, 1] >= VISIBLE) & (apart[best] < 2), weights=np.exp(logs))
+            limits = min(seen[0, 1], FAINT), max(seen[0, 1], _CLEAR)
+            keypoints[joints[1], 2] = np.interp(share, _SUPPORT, limits)
+    for joints in _LIMBS:
+        line = np.r_[joints[0] - 2, joints]
+        if own[joints[1], 2] >= COVERED and abs(keypoints - own)[line, :2].max() > _WIDTH / 4 * reach:
+            cv2.polylines(former, [np.rint(own[line, :2]).astype(np.int32)], False, FRINGE, int(_WIDTH * reach) + 3)
+    return united(replace(person, keypoints=keypoints), cropped(former, whole(grid), 0) or person)
+
+
+def _votes(person: Detection, voters: Sequence[Voter]) -> Iterator[Float32Array]:
+    """Yield somebody's joints (22, 4) in other keyframes, moved here: x, y, confidence and the log of a weight.
+
+    A vote counts if the picture is the same both where it puts a joint, and where that was found now.
+    """
+    travel = _TRAVEL * reach_of(own := np.array(person.keypoints))
+    for voter in voters:
+        if (other := voter.people.get(person.track)) is not None and other.has_joints:
+            joints = with_sides_of(np.array(other.keypoints), own)[BODY]
+            points = voter.fetched(joints[:, :2])
+            logs = voter.at(np.stack([points, own[BODY, :2]]), travel)[1].min(0)
+            yield np.column_stack([points, joints[:, 2], logs])
+
+
+def _misfits(points: Float32Array, first: int, person: Detection, distances: Float32Array) -> Float32Array:
+    """The cells by which votes (n, joints, 2) for a leg miss the silhouette, or those for an arm its hand, if known.
+
+    first: the index of the first joint. distances: from the silhouette, in its box.
+    """
+    if first < KNEE:  # silhouettes often lack an arm
+        hand = np.array(person.keypoints)[HANDS[first % 2]]
+        return np.asarray(
+            np.linalg.norm(points[:, 1] - hand[0, :2], axis=1) * (hand[0, 2] >= VISIBLE and first >= ELBOW)
+        )
+    places = np.rint(points[:, :3] - person.box[:2]).astype(int)
+    inside = places.clip(0, np.array(person.cells.shape[::-1]) - 1)
+    return np.asarray((distances[inside[..., 1], inside[..., 0]] + np.linalg.norm(places - inside, axis=2)).mean(1))
