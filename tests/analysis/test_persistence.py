@@ -325,7 +325,7 @@ def test_a_hand_that_is_missed_for_an_instant_swings_with_its_wrist() -> None:
     people = [replace(walker(), number=1) for _ in range(11)]
     for index, each in enumerate(people):
         assert each.keypoints is not None
-        each.keypoints[WRIST, 0] += 15 * (index == 5)
+        each.keypoints[WRIST, 0] = 45 if index == 5 else 30  # only then on the silhouette
         each.keypoints[HANDS[0]] = (each.keypoints[WRIST] + np.linspace(0, (5, 10, 0, 0), 21)) * (index != 5)
     before, now = (np.array(each.detections[0].keypoints) for each in [*smoothed(keyframes_of(people), Tuning())][4:6])
     assert now[HANDS[0]][0, 0] - before[HANDS[0]][0, 0] == pytest.approx(15, abs=1)

@@ -6,9 +6,10 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.votes import voted
+from motionveil.rendering.cover import cells_of
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, SHOULDER, VISIBLE, WRIST, Head
-from motionveil.scene.scene import FRINGE, Detection, Keyframe
+from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
 
 from .test_persistence import walker
 
@@ -86,10 +87,12 @@ def test_a_head_does_not_jump_or_swell_in_a_calm_picture_but_its_place_stays_cov
     usual = [with_head(70, eyes=0.9)] * 5
     jumped, swollen = (at_rest([*usual, *[odd] * 3, *usual])[6] for odd in (with_head(150), with_head(70, 20)))
     assert np.allclose(np.array(jumped.head)[:3], (70, 30, 12), atol=0.1)
-    assert jumped.within((140, 20, 160, 40)).mean() > 0.95 * FRINGE
+    assert cells_of([jumped], (200, 200), HEAD)[22:38, 142:158].all()
+    assert not jumped.as_drawn(is_whole=True).within((142, 22, 158, 38)).min() < FRINGE
     assert np.array(swollen.head)[2] < 13.5
 
 
 def test_a_face_is_not_outvoted() -> None:
     usual = [with_head(70, eyes=0.9)] * 5
     assert np.array(at_rest([*usual, with_head(150, eyes=0.9), *usual])[5].head)[0] == pytest.approx(150)
+    assert np.array(at_rest([*usual, with_head(70, 20, 0.9), *usual])[5].head)[2] == pytest.approx(20)

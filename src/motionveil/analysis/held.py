@@ -132,8 +132,7 @@ def _matched(view: _Seen, place: Detection, frame: Frame) -> Detection | None:
     if (errors < least + _ALIKE**2 / 2).sum() > inside.sum() / 2:  # a white ball matches anywhere on a white shirt
         return None
     differences = imaging.smooth(cv2.absdiff(picture[y : y + height, x : x + width], template), 1.0).max(2)
-    is_alike = cv2.morphologyEx((differences < _ALIKE).view(np.uint8), cv2.MORPH_CLOSE, np.ones((5, 5), np.uint8))
-    cells = inside & is_alike.view(bool)  # the pattern on a ball turns
+    cells = inside & (differences < _ALIKE)
     is_found = cells.sum() >= _WHOLE * inside.sum()
     return cropped(cells.view(np.uint8), (window[0] + x, window[1] + y, 0, 0), 0) if is_found else None
 

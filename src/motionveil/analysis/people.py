@@ -230,8 +230,7 @@ class PeopleFinder:
     ) -> tuple[list[Detection], Opinion]:
         """The people in a box, from a crop around it. may_ask: whether DINOv2 adds to its opinion in case of doubt.
 
-        Without its surroundings, a wheel passes for a face. So a crop that cuts through what it finds is widened,
-        and then DINOv2 must agree.
+        Without its surroundings, a wheel passes for a face. So a crop that cuts through all that it finds is widened.
         """
         (window, half), inside = window_around(box, opinion.grid), grown(box, 2, opinion.grid)
         if window is None or inside is None:
@@ -244,14 +243,14 @@ class PeopleFinder:
             ]
 
         people = within(_mixed(segmentation, opinion, window, self.thresholds))
-        if not is_widened and any(_is_cut(each, window, opinion.grid) for each in people):
+        is_unsure = all(each.score < _SURE for each in people)
+        if people and is_unsure and not is_widened and all(_is_cut(each, window, opinion.grid) for each in people):
             return self._close_look(frame, window, opinion, may_ask=may_ask, is_widened=True)
-        is_doubtful = may_ask and _is_small(box, opinion.grid) and all(each.score < _SURE for each in people)
-        if people and (is_doubtful or is_widened):
+        if people and is_unsure and (is_widened or (may_ask and _is_small(box, opinion.grid))):
             opinion = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
             people = within(_mixed(segmentation, opinion, window, self.thresholds))
             people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
-            opinion = opinion if people else opinion.without(inside)
+            opinion = opinion if people or is_widened else opinion.without(inside)
         return people, opinion
 
 

@@ -293,7 +293,8 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         if (now := _at_present(samples, len(track))) is not None:
             keypoints[group] = _steadied(now, samples, _JITTER * float(np.ptp(now[:, :2], axis=0).max()) + 0.5)
         if now is not None and group != BODY and all(time for time, _ in samples):
-            keypoints[group, :2] += _swing(known, WRIST + HANDS.index(group), group)
+            places = keypoints[group, :2], keypoints[group, :2] + _swing(known, WRIST + HANDS.index(group), group)
+            keypoints[group, :2] = max(places, key=lambda each: _on_silhouette(each, person))
     samples = [(time, each.head[None]) for time, each in track if each.head is not None]
     with_faces = [(time, values) for time, values in samples if Head(*values[0]).eyes >= 0]
     samples = samples if _at_present(with_faces, len(track)) is None else with_faces
@@ -313,6 +314,11 @@ def _swing(known: Sequence[Sample], wrist: int, hand: slice) -> Float32Array:
     now, between = [values[wrist] for time, values in known if not time], _at_present(samples, 0)
     is_known = between is not None and now and now[0][2] >= VISIBLE
     return (now[0] - between)[:2] if is_known else np.zeros(2, np.float32)
+
+
+def _on_silhouette(points: Float32Array, person: Detection) -> int:
+    """How many points (n, 2) lie on somebody."""
+    return sum(bool(person.silhouette_in((x, y, x + 1, y + 1))) for x, y in points.astype(int).tolist())
 
 
 def _at_present(samples: Sequence[Sample], count: int) -> Float32Array | None:

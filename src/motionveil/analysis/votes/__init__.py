@@ -10,7 +10,6 @@ from dataclasses import replace
 
 from ...scene.motion import is_small
 from ...scene.scene import Keyframe, union
-from ..plausibility import with_heads_apart
 from .heads import with_calm_head
 from .limbs import with_calm_limbs
 from .outlines import with_calm_outline
@@ -28,4 +27,4 @@ def voted(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
                 person = person if is_small(person) else with_calm_outline(person, voters, covered)
                 person = with_calm_head(person, voters, grid)
             people.append(person)
-        yield replace(keyframe, detections=with_heads_apart(people), unexplained=None)
+        yield replace(keyframe, detections=tuple(people), unexplained=None)
