@@ -98,7 +98,7 @@ def flicker_of(original: Video, result: Video) -> float:
         one, two = (cv2.cvtColor(each[0], cv2.COLOR_BGR2GRAY) for each in (now, before))
         flow = np.asarray(estimator.calc(one, two, np.empty(0)), np.float32)
         true, shown = (
-            [differs(new, warped(old, flow), level).any(2), differs(new, old, level).any(2)]
+            [differs(new, warped(old, flow), level), differs(new, old, level)]
             for new, old, level in zip(now, before, (12, 24), strict=True)
         )
         is_cut = (jumps := np.all(true, 0)).mean() > 0.15

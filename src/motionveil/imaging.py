@@ -6,6 +6,7 @@ grid: point p of the source lies at p + flow[p] in the target. Sizes are (height
 
 from collections.abc import Sequence
 from functools import lru_cache
+from functools import reduce
 from typing import Any, TypeVar
 
 import cv2
@@ -88,10 +89,10 @@ def _disc(radius: float) -> UInt8Array:
 
 
 def differs(image: UInt8Array, expected: UInt8Array, level: int) -> Mask:
-    """Where a picture (h, w, ...) differs by more than `level` from all pixels around the same place in another."""
+    """(h, w), where any channel of a picture differs by more than `level` from all pixels around it in another."""
     around = np.ones((3, 3), np.uint8)
     above, below = cv2.subtract(image, cv2.dilate(expected, around)), cv2.subtract(cv2.erode(expected, around), image)
-    return np.asarray(cv2.max(above, below) > level)
+    return np.asarray(reduce(cv2.max, cv2.split(cv2.max(above, below))) > level)
 
 
 def distance_transform(mask: Mask) -> Float32Array:

@@ -120,21 +120,21 @@ class Analyser:
         for stretch in stretches:
             if last is None or stretch[0].flow is None:
                 last = self._look(stretch[0])
-                reference = last.frame.grey
-                unchanged = np.zeros(reference.shape, bool)
+                reference, unchanged = last.frame.picture, np.zeros(last.frame.grid, bool)
                 yield tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))
                 continue
             onwards = displacements(_flows(stretch))[1][0]
-            end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, reference.shape))
+            end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, last.frame.grid))
             for found in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= found.frame.index]
                 look = self._followed(found, last, steps)
                 people = (last.owners | look.owners) > 0
-                flows = simplified(_flows(steps), union([*last.detections, *look.detections], reference.shape[:2]))
+                flows = simplified(_flows(steps), union([*last.detections, *look.detections], last.frame.grid))
                 backwards = displacements(flows)[0][-1]
-                changed, reference = changes(look.frame.grey, reference, backwards, people, self.tuning)
+                changed, reference = changes(look.frame.picture, reference, backwards, people, self.tuning)
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
-                missed = imaging.differs(look.frame.grey, warped(last.frame.grey, backwards), self.tuning.changed_level)
+                expected = warped(last.frame.picture, backwards)
+                missed = imaging.differs(look.frame.picture, expected, self.tuning.changed_level)
                 yield tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading, missed))
                 last = look
 
@@ -144,7 +144,7 @@ class Analyser:
         if self.landmarks is None or not (traces := [*traces_of(before.detections, before.frame.time), *waiting]):
             return look
         people, things = ([each for each in look.detections if (each.label == PERSON) == is_] for is_ in (True, False))
-        grid, flow = (len(look.owners), look.owners.shape[1]), displacements(_flows(steps))[1][0]
+        grid, flow = look.frame.grid, displacements(_flows(steps))[1][0]
         if not (lost := [moved for each in traces if (moved := each.moved(flow, grid)).is_lost(people)]):
             return look
         finder = Finder.of(image := look.frame.bright, self.landmarks)
@@ -166,19 +166,20 @@ class Analyser:
             # The two keyframes are compared with each other, and other frames with the nearer one first.
             order = 1 if 0 < 2 * index <= len(frames) or index == len(frames) else -1
             sides = [(first, to_first[index]), (last, to_last[index])][::order]
-            return unexplained(both[index], [(each.frame.grey, each.owners, flow) for each, flow in sides], self.tuning)
+            neighbours = [(each.frame.picture, each.owners, flow) for each, flow in sides]
+            return unexplained(both[index], neighbours, self.tuning)
 
         # A millisecond allows for rounded times.
         seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
         is_long = len(frames) > self.every
         is_long |= 2 * seconds > self.tuning.keyframe_seconds and gestures(first.detections, last.detections)
-        moves = (imaging.differs(each.grey, first.frame.grey, self.tuning.changed_level).any() for each in frames)
+        moves = (imaging.differs(each.picture, first.frame.picture, self.tuning.changed_level).any() for each in frames)
         is_long = is_long or (seconds > self.tuning.keyframe_seconds and any(moves))
         if not is_long and not any(check(each).is_gone for each in range(len(both))):
             order = sorted(range(1, len(frames)), key=lambda index: -np.count_nonzero(check(index).new))
             if not (index := next((each for each in order if self._may_show_more(both[each], check(each).new)), 0)):
                 return []
-        change, opinion, grid = check(index), None, first.owners.shape
+        change, opinion, grid = check(index), None, first.frame.grid
         if first.opinion and last.opinion:
             sides = (first.opinion, to_first[index]), (last.opinion, to_last[index])
             opinion = Opinion.between(sides, change.other, change.new)
@@ -267,10 +268,9 @@ def _flows(frames: Iterable[Frame]) -> Float32Array:
     return np.stack([frame.flow for frame in frames if frame.flow is not None])
 
 
-def _moved(detections: Iterable[Detection], flow: Float32Array, grid: tuple[int, ...]) -> list[Box]:
+def _moved(detections: Iterable[Detection], flow: Float32Array, grid: tuple[int, int]) -> list[Box]:
     """The boxes of people, moved along a flow."""
-    size = grid[0], grid[1]
-    return [each.shifted(*shift_of(each, flow, size)).box for each in detections if each.label == PERSON]
+    return [each.shifted(*shift_of(each, flow, grid)).box for each in detections if each.label == PERSON]
 
 
 def _with_future(keyframes: Iterable[Keyframe], seconds: float) -> Iterator[list[Keyframe]]:

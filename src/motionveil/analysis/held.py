@@ -76,7 +76,7 @@ def _with_things(keyframe: Keyframe, seen: Sequence[_Seen]) -> Keyframe:
 
 def _hints(frame: Frame, people: Iterable[Detection], look: Look) -> list[Detection]:
     """What the largest people may hold, the likeliest first."""
-    found, grid = list[Detection](), frame.grey.shape
+    found, grid = list[Detection](), frame.grid
     for person in sorted(people, key=lambda each: -area(each.box))[:_PEOPLE]:
         length = max(person.cells.shape)
         if length >= _LARGE * min(grid) and (window := grown(person.box, length // 8, grid)):
@@ -120,7 +120,7 @@ def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_See
 
 def _matched(view: _Seen, place: Detection, frame: Frame) -> Detection | None:
     """The cells near a place that look like the inside of a thing in another frame; None unless nearly all do."""
-    grid, (height, width) = frame.grey.shape, view.thing.cells.shape
+    grid, (height, width) = frame.grid, view.thing.cells.shape
     depths = imaging.distance_transform(np.pad(view.thing.cells > 0, 1))[1:-1, 1:-1]
     inside = depths > _RIM * depths.max()
     if (window := grown(place.box, max(height, width), grid)) is None or inside.sum() < _LEAST:
@@ -144,7 +144,7 @@ def _nearest(
     left, top, right, bottom = place.box
     length = max(*place.cells.shape, *(usual or place).cells.shape)
     x, y, side = (left + right) // 2, (top + bottom) // 2, max(_LEAST, round(context * length))
-    window = grown((x, y, x, y), side // 2, frame.grey.shape) or place.box
+    window = grown((x, y, x, y), side // 2, frame.grid) or place.box
     largest = _GROWTH * np.count_nonzero(usual.cells) if usual else np.inf
     found = (
         each for each in _things(look(frame.bright, window, _CLOSE), window, _OUTLINE) if each.cells.sum() <= largest

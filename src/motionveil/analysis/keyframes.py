@@ -25,20 +25,29 @@ _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
 _FADE = 5  # frames over which a slow dissolve is measured, in each direction
 _MAX_STRETCH = 32  # frames, which bounds the memory at any frame rate
 
-Neighbour = tuple[UInt8Array, UInt8Array, Float32Array]  # a keyframe's luma, its `owners_of`, and the flow to it
+Neighbour = tuple[UInt8Array, UInt8Array, Float32Array]  # a `Frame.picture`, its `owners_of`, and the flow to it
 
 
 @dataclass(frozen=True, eq=False)
 class Frame:
-    """A frame, with its brightened luma on the grid. flow: see `Keyframe.flows`; None if a shot begins."""
+    """A frame.
+
+    Attributes:
+        picture: Brightened and on the grid, (rows, columns, 3) YCrCb. A yellow shirt can have the luma of grass.
+        flow: See `Keyframe.flows`; None if a shot begins.
+    """
 
     index: int
     time: float
     image: Picture
-    grey: UInt8Array
+    picture: UInt8Array
     flow: Float32Array | None
     is_fading: bool
     gain: float = 1.0
+
+    @property
+    def grid(self) -> tuple[int, int]:
+        return self.picture.shape[0], self.picture.shape[1]
 
     @property
     def bright(self) -> UInt8Array:
@@ -56,18 +65,22 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
         for index, (image, flow) in enumerate(zip(original.frames, clip.flow_to_previous or (), strict=True)):
-            grey, motion = imaging.resize_grey(image, grid), None
+            picture, motion = _picture(image, grid), None
             if flow is None:
                 recent.clear()
             else:
                 steps = np.rint(imaging.resize_flow(flow, coarse) * FLOW_STEPS)
                 motion = np.asarray(steps / FLOW_STEPS, np.float32)
-            recent.append(imaging.resize_image(grey, (2 * coarse[0], 2 * coarse[1])))
+            recent.append(imaging.resize_image(cv2.extractChannel(picture, 0), (2 * coarse[0], 2 * coarse[1])))
             triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
             if gains[index] > 1:  # only now, as the gain would undo a fade
-                grey = imaging.resize_grey(clip.frames[index], grid)
-            yield Frame(clip.start + index, float(clip.pts[index]), image, grey, motion, is_fading, gains[index])
+                picture = _picture(clip.frames[index], grid)
+            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, gains[index])
+
+
+def _picture(image: Picture, grid: tuple[int, int]) -> UInt8Array:
+    return np.asarray(cv2.cvtColor(imaging.resize_image(image, grid), cv2.COLOR_RGB2YCrCb))
 
 
 def _is_mix(first: UInt8Array, middle: UInt8Array, last: UInt8Array, tuning: Tuning) -> bool:
@@ -110,13 +123,13 @@ class Change(NamedTuple):
 
 def unexplained(frame: Frame, neighbours: Iterable[Neighbour], tuning: Tuning) -> Change:
     """Compare a frame with keyframes, the nearest first, until it is explained."""
-    other, new, is_gone = np.ones(frame.grey.shape, bool), np.ones(frame.grey.shape, bool), False
-    for grey, owners, coarse in neighbours:
-        flow = on_grid(coarse, grey.shape)
-        is_other = differs(frame.grey, warped(grey, flow), tuning.unexplained_level)
+    other, new, is_gone = np.ones(frame.grid, bool), np.ones(frame.grid, bool), False
+    for picture, owners, coarse in neighbours:
+        flow = on_grid(coarse, frame.grid)
+        is_other = differs(frame.picture, warped(picture, flow), tuning.unexplained_level)
         moved = warped(owners, flow, nearest=True)
         # Beside whatever moves, flow drags the background along.
-        new &= is_other & (moved == 0) & ((owners > 0) | differs(frame.grey, grey, tuning.unexplained_level))
+        new &= is_other & (moved == 0) & ((owners > 0) | differs(frame.picture, picture, tuning.unexplained_level))
         other &= is_other
         before, after = (np.bincount(each[::4, ::4].ravel(), minlength=256)[1:] for each in (owners, moved * ~is_other))
         is_large = 16 * before >= tuning.large_share * owners.size
@@ -153,18 +166,19 @@ def places_of(mask: Mask, count: int) -> list[Box]:
 
 
 def changes(
-    grey: UInt8Array, reference: UInt8Array, flow: Float32Array, covered: Mask, tuning: Tuning
+    picture: UInt8Array, reference: UInt8Array, flow: Float32Array, covered: Mask, tuning: Tuning
 ) -> tuple[Mask, UInt8Array]:
     """Where a keyframe has changed, apart from camera motion and exposure, and the reference for the next one.
 
-    The reference (h, w) keeps what each cell looked like when it last changed, so that slow changes add up. flow: from
-    the keyframe to the previous one. covered: its detections, which do not move with the camera.
+    picture: see `Frame`. The reference keeps what each cell looked like when it last changed, so that slow changes add
+    up. flow: from the keyframe to the previous one. covered: its detections, which do not move with the camera.
     """
-    gain = float(np.median((grey[::8, ::8] + 1.0) / (reference[::8, ::8] + 1.0)))
-    reference = cv2.convertScaleAbs(reference, alpha=gain)
-    changed = differs(grey, reference, tuning.changed_level)
+    gain = float(np.median((picture[::8, ::8, 0] + 1.0) / (reference[::8, ::8, 0] + 1.0)))
+    reference = cv2.transform(reference, np.column_stack([gain * np.eye(3), (1 - gain) * np.array([0, 128, 128])]))
+    changed = differs(picture, reference, tuning.changed_level)
     if (camera := camera_motion(flow, covered.astype(np.float32))) is not None:
-        moving = differs(grey, warped(reference, camera), tuning.changed_level)
+        moving = differs(picture, warped(reference, camera), tuning.changed_level)
         if moving[~covered].sum() < changed[~covered].sum():
-            return moving, grey  # resampling blurs, so that a reference cannot follow a moving camera for long
-    return changed, np.where(changed | (cv2.absdiff(grey, reference) > 2 * tuning.changed_level), grey, reference)
+            return moving, picture  # resampling blurs, so that a reference cannot follow a moving camera for long
+    is_far = cv2.absdiff(picture, reference) > 2 * tuning.changed_level
+    return changed, np.where(changed[..., None] | is_far, picture, reference)

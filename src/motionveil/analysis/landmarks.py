@@ -58,6 +58,7 @@ _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a he
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
 _SURE_HAND = 0.95  # confidence of a hand that needs no confirmation by a second look
 _FOLLOWED = 0.9  # least confidence of a hand that nothing but its last place points to
+_BANDWIDTH = 1.1  # in bins of colour, for a single cell; it shrinks with the fifth root of their number (Scott, 1979)
 _FACE_PART, _HAND_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
@@ -69,7 +70,16 @@ def with_colours(person: Detection, picture: UInt8Array) -> Detection:
     lab = cv2.min(cv2.max(lab, (0, 64, 64, 0)), (255, 191, 191, 0))
     mask = (person.silhouette if person.silhouette.any() else person.cells > 0).view(np.uint8)
     counts = cv2.calcHist([lab], [0, 1, 2], mask, [4, 16, 16], [0, 256, 64, 192, 64, 192])
-    return replace(person, colours=np.sqrt(counts.ravel() / max(1.0, float(counts.sum())), dtype=np.float32))
+    return replace(person, colours=np.sqrt(_density(counts).ravel(), dtype=np.float32))
+
+
+def _density(counts: np.ndarray) -> np.ndarray:
+    """A kernel density estimate from a histogram. With plain counts, somebody small would hardly resemble themselves."""
+    total = max(1.0, float(counts.sum()))
+    for length in counts.shape:
+        kernel = np.exp(-0.5 * (np.subtract.outer(*[np.arange(length)] * 2) / (_BANDWIDTH * total**-0.2)) ** 2)
+        counts = np.tensordot(counts, kernel / kernel.sum(0), (0, 1))
+    return counts / total
 
 
 def with_landmarks(people: Sequence[Detection], finder: Finder) -> list[Detection]:

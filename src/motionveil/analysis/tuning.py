@@ -10,7 +10,7 @@ INDISTINCT = 0.125  # score of a shape that may be only part of somebody, or nob
 
 @dataclass(frozen=True)
 class Tuning:
-    """Times are in seconds, differences in grey levels, and similarities and shares from 0 to 1.
+    """Times are in seconds, differences in levels of luma or chroma, and similarities and shares from 0 to 1.
 
     `python -m scripts.tracking rules` switches each rule off, by one of these numbers, and shows what it is good for.
     """

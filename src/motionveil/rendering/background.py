@@ -214,8 +214,7 @@ class CleanPlate:
     def _outvoted(self, image: UInt8Array, unseen: Mask, plate: UInt8Array) -> Mask:
         """Count the vote of an image. Returns the cells in which the plate differs from it, and still leads."""
         now, then = (cv2.resize(each, self._leads.shape[::-1]) for each in (image, plate))
-        channels = imaging.differs(now, cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), _CHANGED)
-        differs = reduce(np.logical_or, np.moveaxis(channels, 2, 0))
+        differs = imaging.differs(now, cv2.cvtColor(then, cv2.COLOR_RGBA2RGB), _CHANGED)
         votes = (1 - np.float32(2) * differs) * imaging.resize_map((~unseen).view(np.uint8), now.shape)
         self._leads = (self._leads + votes).clip(0, _MEMORY) * (then[..., 3] == 255)
         return imaging.resize_map(imaging.dilate(differs & (self._leads > 0), 2).view(np.uint8), unseen.shape) > 0
