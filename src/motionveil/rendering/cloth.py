@@ -15,8 +15,8 @@ from .layers import Window, blurred, lit, slopes
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
-_SETTLING = 0.25  # seconds over which a waist is averaged
-_LEG = 1 + BODY_PARTS.index("leg")
+_SETTLING = 0.25  # seconds over which a waist and sleeves are averaged
+_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 
 
 def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
@@ -70,11 +70,12 @@ class Waist(NamedTuple):
 
 
 class Cloth:
-    """Where a texture and a waist lie on one person. Call `advance` once per frame."""
+    """Where a texture, a waist and sleeves lie on one person. Call `advance` once per frame."""
 
     def __init__(self, texture: Sequence[UInt8Array], person: Silhouette) -> None:
         self._texture, self._grid, self._size = texture, person.grid, 0.0
         self._offsets = np.zeros((1, 1, 2), np.float32)  # from each place to that in the texture, in cells
+        self._arms = np.zeros((1, 1), np.float32)  # by place, the share of the recent past in which it was an arm
         self.waist, self._time = Waist.of(person), -np.inf
 
     def advance(self, person: Silhouette, flow: Float32Array | None, time: float) -> None:
@@ -89,6 +90,9 @@ class Cloth:
         offsets = warped(cv2.resize(self._offsets, flow.shape[1::-1]), flow) + cv2.multiply(flow, (1 / x, 1 / y, 0, 0))
         matrix = np.array([[x, 0, x * person.box[0]], [0, y, y * person.box[1]]])
         weights = cv2.warpAffine(person.shares, matrix, flow.shape[1::-1])
+        arms = np.isin(person.parts, (_HAND, _ARM)) * person.shares
+        arms = cv2.warpAffine(blurred(arms, 0.5 / x), matrix, flow.shape[1::-1])
+        self._arms = arms + np.float32(memory) * (warped(cv2.resize(self._arms, flow.shape[1::-1]), flow) - arms)
         mean = cv2.mean(offsets, (weights > 0.5).view(np.uint8) if weights.max() > 0.5 else None)
         distortion = cv2.subtract(offsets, mean) * cv2.merge([(1 - _STIFFNESS) * weights] * 2)
         self._offsets = cv2.add(blurred(distortion, 0.7), mean)
@@ -96,12 +100,20 @@ class Cloth:
     def sample(self, window: Window) -> UInt8Array:
         """The brightness (h, w) in a window, 128 on average."""
         level = int(np.clip(np.log2(_SIDE / 2 / self._size / window.scale), 0, len(self._texture) - 1))
-        period, (x, y) = _SIDE >> level, np.divide(self._offsets.shape[1::-1], self._grid[::-1])
-        origin, density = window.origin + 0.5 + 0.5j, period / 2 / self._size
-        matrix = np.array([[x / window.scale, 0, x * origin.real - 0.5], [0, y / window.scale, y * origin.imag - 0.5]])
-        flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-        points = cv2.warpAffine(self._offsets * density, matrix, window.shape[::-1], None, flags, cv2.BORDER_REPLICATE)
+        period, origin = _SIDE >> level, window.origin + 0.5 + 0.5j
+        points = self._within(self._offsets * (density := period / 2 / self._size), window)
         points += imaging.pixel_grid(*window.shape) * (density / window.scale)
         first, start = points[0, 0].astype(float), density * np.array([origin.real, origin.imag])
         points = cv2.add(points, (*((first + start) % period - first), 0, 0))
         return np.asarray(cv2.remap(self._texture[level], points, None, cv2.INTER_LINEAR, None, cv2.BORDER_WRAP))
+
+    def arms(self, window: Window) -> Float32Array:
+        """(h, w), from 0 to 1, where the parts have lately shown arms in a window."""
+        return self._within(self._arms, window)
+
+    def _within(self, values: Float32Array, window: Window) -> Float32Array:
+        """The part in a window of a map that spans the grid."""
+        (x, y), origin = np.divide(values.shape[1::-1], self._grid[::-1]), window.origin + 0.5 + 0.5j
+        matrix = np.array([[x / window.scale, 0, x * origin.real - 0.5], [0, y / window.scale, y * origin.imag - 0.5]])
+        flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+        return np.asarray(cv2.warpAffine(values, matrix, window.shape[::-1], None, flags, cv2.BORDER_REPLICATE))

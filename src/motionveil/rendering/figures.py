@@ -35,9 +35,10 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
-from .cloth import Cloth, Waist
+from .cloth import Cloth
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
+from .trousers import add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
@@ -49,7 +50,6 @@ _MUTED = 0.9  # share of grey in the top of a large, wholly vague figure
 _ABOVE = 20  # levels by which that grey is brighter than a dark scene
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
-_WAIST = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
 # From where to where a piece beyond the bones comes to be drawn: its length in upper arms, that length relative to the
 # root of its area, and its share of the silhouette.
@@ -291,12 +291,8 @@ def _body(
             chest = complex(head.x, head.y + 3 * head.radius)
             arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
             shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
-    if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        _add_trousers(colours, cloth.waist, outfit, window)
-        if _WAIST[0] < cloth.waist.share < _WAIST[1]:  # a leg that is raised or hangs down crosses a straight waist
-            legs = blurred(part([_LEG]), 0.05 * size) / (blurred(whole, 0.05 * size) + np.float32(1))
-            legs = (4 * legs - 2.6).clip(0, 1) * np.float32(np.interp(cloth.waist.share, (_WAIST[0], 0.45), (0, 1)))
-            colours = cv2.blendLinear(np.full_like(colours, outfit.trousers), colours, legs, 1 - legs)
+    if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
+        add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit)
     if pose.sides:
         shape = _fitted(shape, pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
@@ -315,10 +311,13 @@ def _body(
             hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
         colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
     sigma = max(0.6, (0.014 if pose.sides else 0.025) * size)
-    shape = _without_crumbs(blurred(_without_holes(shape, 0.02 * size**2), sigma), 0.05 * size**2)
+    shape = _without_holes(shape, 0.02 * size**2)
+    if lacks_legs:
+        part_legs(shape, colours, cloth.waist, window)
+    shape = _without_crumbs(blurred(shape, sigma), 0.05 * size**2)
     if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
-    light = _light(shape, pose, window)
+    light = _light(shape, pose, cloth, window)
     light = cv2.multiply(light, cv2.copyTo(np.full_like(light, 128), skin >> 7, cloth.sample(window)), scale=1 / 128)
     colours[skin > 127] = SKIN
     pixels = cv2.multiply(cv2.GaussianBlur(colours, (3, 3), 0), cv2.merge([light] * 3), scale=1 / 200)
@@ -351,19 +350,6 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
         corners = np.array([1.1, 1.2 + side, 4.5 + 8 * side, -6 + 8 * side, -6])
         window.fill(above, complex(head.x, head.y) + head.radius * down * corners, 255)
     return above
-
-
-def _add_trousers(colours: UInt8Array, waist: Waist, outfit: Outfit, window: Window) -> None:
-    """Paint trousers below a straight waist."""
-    share = waist.share
-    # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
-    upper, lower = (
-        [np.interp(share, limits, pair) for pair in zip(*outfit, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))
-    )
-    colours[:] = upper
-    if 0.05 < share < 0.95:
-        down = 2 * max(window.shape) / window.scale * direction(waist.axis)
-        window.fill(colours, [waist.middle + down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j)], lower)
 
 
 def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
@@ -476,12 +462,18 @@ def _neck(head: Head, shape: UInt8Array, window: Window) -> UInt8Array | None:
     return window.mask([Stroke([centre, end], [0.55 * head.radius, 0.6 * head.radius])])
 
 
-def _light(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> UInt8Array:
     """The brightness of an inflated shape, 200 for 1, with the shadows that arms and head cast onto it."""
     rows, columns = (max(2, length // 2) for length in window.shape)
     half, fall = Window(window.origin + (0.5 + 0.5j) / window.scale, window.scale / 2, (rows, columns)), 0.3 + 0.5j
     mask = cv2.resize(shape, (columns, rows), interpolation=cv2.INTER_AREA) * np.float32(2 / 255) - 0.5
-    dx, dy = slopes(inflated(mask.clip(0, 1)))
+    height, shade = inflated(mask := mask.clip(0, 1)), np.float32(1)
+    if not pose.sides:  # without joints, arms stand out where the parts show them
+        size = float(np.sqrt(mask.sum()))
+        arms = (4 * blurred(cloth.arms(half), 0.025 * size) / (blurred(mask, 0.025 * size) + 0.01) - 1.5).clip(0, 1)
+        height += 0.8 * inflated(arms * mask)
+        shade = 1 - 0.7 * blurred(arms, 0.04 * size) * (1 - arms)
+    dx, dy = slopes(height)
     strokes = [
         pose.stroke(
             [each + 0.2 * pose.reach * fall for each in side.arm[1:3]],
@@ -493,5 +485,5 @@ def _light(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     if (head := pose.head) is not None:
         strokes.append(Stroke([complex(head.x, head.y) + 1.1 * head.radius * fall] * 2, [head.radius] * 2, 135))
     shadows = half.paint(np.full((rows, columns), 200, np.uint8), strokes)
-    light = cv2.convertScaleAbs(lit(-dx, -dy, 1.0) * blurred(shadows, 0.012 * max(rows, columns)))
+    light = cv2.convertScaleAbs(lit(-dx, -dy, 1.0) * shade * blurred(shadows, 0.012 * max(rows, columns)))
     return np.asarray(cv2.resize(light, window.shape[::-1]))

@@ -1,0 +1,66 @@
+"""Trousers for those whose legs the pose network has not seen. All that is known of them is a silhouette."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from .._core.types import UInt8Array
+from .cloth import Waist
+from .layers import Colour, Window, blurred, direction
+
+_BOTH = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
+# Lengths are relative to the root of the area of a silhouette. Limits come in pairs, so that nothing appears at once.
+_STANDING = 1.55, 1.8  # height between which somebody ceases to sit or crouch
+_CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
+_WIDTHS = 0.3, 0.19  # of a leg there
+_SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
+_SHADOW = 0.45  # darkness between the legs
+
+
+def add_trousers(
+    colours: UInt8Array, legs: UInt8Array, whole: UInt8Array, waist: Waist, window: Window, clothes: tuple[Colour, ...]
+) -> None:
+    """Paint a top and trousers into a picture (h, w, 3), given the masks (h, w) of legs and of a whole silhouette."""
+    share, sigma = waist.share, 0.05 * _size(whole)
+    # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
+    upper, lower = (
+        [np.interp(share, limits, pair) for pair in zip(*clothes, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))
+    )
+    colours[:] = upper
+    if 0.05 < share < 0.95:
+        down = 2 * max(window.shape) / window.scale * direction(waist.axis)
+        window.fill(colours, [waist.middle + down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j)], lower)
+    if _BOTH[0] < share < _BOTH[1]:  # a leg that is raised or hangs down crosses a straight waist
+        shares = blurred(legs, sigma) / (blurred(whole, sigma) + np.float32(1))
+        shares = (4 * shares - 2.6).clip(0, 1) * np.float32(np.interp(share, (_BOTH[0], 0.45), (0, 1)))
+        cv2.blendLinear(np.full_like(colours, clothes[1]), colours, shares, 1 - shares, colours)
+
+
+def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Window) -> None:
+    """Cut the gap between two legs out of a mask (h, w), and shade it in a picture (h, w, 3).
+
+    A silhouette often lacks that gap, and would wear a sack. The legs of somebody who stands run along its two sides.
+    """
+    is_inside, size = shape > 127, _size(shape)
+    certainty = np.interp(is_inside.any(1).sum() / size, _STANDING, (0, 1))
+    certainty *= np.interp(direction(waist.axis).imag, (0.8, 0.93), (0, 1))
+    certainty *= np.interp(waist.share, (0.15, 0.25, 0.75, 0.85), (0, 1, 1, 0))
+    if not certainty:
+        return
+    rows, columns = np.arange(len(shape))[:, None], np.arange(shape.shape[1])
+    depths = (rows - (waist.middle - window.origin).imag * window.scale) / size
+    left, right = is_inside.argmax(1)[:, None], len(columns) - 1 - is_inside[:, ::-1].argmax(1)[:, None]
+    inwards, half = np.minimum(columns - left, right - columns) / size, (right - left) / 2 / size
+    # The gap opens below the crotch, however wide the hips are.
+    opening = 0.5 * (depths - _CROTCH) * certainty
+    gaps = np.minimum(half - np.interp(depths, (_CROTCH, _KNEE), _WIDTHS), opening) * is_inside.any(1)[:, None]
+    widths = np.maximum(half - np.maximum.accumulate(gaps), _SLIMMEST)
+    cv2.min(shape, cv2.convertScaleAbs((0.5 + (widths - inwards) * size / 1.5).clip(0, 1), alpha=255), shape)
+    seam = np.exp(-(((inwards - np.minimum(widths, half)) / 0.035) ** 2)) * (20 * opening).clip(0, 1)
+    light = 1 - _SHADOW * certainty * seam * np.interp(half, (0.1, 0.15), (0, 1))
+    colours[:] = colours * light[..., None]
+
+
+def _size(shape: UInt8Array) -> float:
+    return max(1.0, float(np.sqrt(shape.sum() / 255)))
