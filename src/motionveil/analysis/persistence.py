@@ -34,7 +34,7 @@ from ..scene.keypoints import (
     unit,
     with_sides_of,
 )
-from ..scene.motion import flow_at
+from ..scene.motion import flow_at, is_small, shift_of
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .heads import FACE_SIZE
@@ -71,6 +71,7 @@ class _Witness(NamedTuple):
     rows: int  # of the grid
     is_mirrored: bool  # whether left and right have been exchanged an odd number of times so far
     others: Sequence[Detection]  # in the same keyframe
+    travel: float  # cells by which the picture has moved at their place since their track began
     evidence: float = 0.0
 
 
@@ -121,9 +122,17 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> It
                 centre = np.array([moments["m10"], moments["m01"]]) / moments["m00"] + person.box[:2]
                 last = before.get(person.track)
                 others = [each for each in keyframe.detections if each is not person]
-                now = _Witness(time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last), others)
+                is_turned, travel = _is_mirrored(person, last), _travel(person, centre, last, keyframe)
+                now = _Witness(time, seconds, person, centre, keyframe.grid[0], is_turned, others, travel)
                 witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe))
         yield _Weighed(time, keyframe, witnesses)
+
+
+def _travel(person: Detection, centre: Float32Array, last: _Witness | None, keyframe: Keyframe) -> float:
+    if last is None or keyframe.flows is None:
+        return 0.0
+    step = centre - last.centre if is_small(person) else shift_of(person, keyframe.flows.sum(0), keyframe.grid)
+    return last.travel + float(np.hypot(*step))
 
 
 def _is_mirrored(person: Detection, last: _Witness | None) -> bool:
@@ -413,8 +422,8 @@ def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
     """The head of another time in the place of a guess, or else in its old place if the parts still show one there."""
     head = _head_of(then)
     head = head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0)
-    # In a close-up, a head that is far away is something else, to which the track has passed.
-    reach = 2 * head.radius if head.radius > _CLOSE_UP * now.rows else np.inf
+    # A head moves with the picture. One that is farther away is something else, to which the mask has passed.
+    reach = 2 * head.radius + 2 * abs(now.travel - then.travel) * (head.radius <= _CLOSE_UP * now.rows)
     if guess and _are_alike(guess, head) and np.hypot(guess.x - head.x, guess.y - head.y) < reach:
         return head._replace(x=guess.x, y=guess.y)
     x, y = head[:2] + (now.centre - then.centre) * (np.linalg.norm(now.centre - then.centre) < reach)
