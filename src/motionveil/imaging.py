@@ -5,8 +5,7 @@ grid: point p of the source lies at p + flow[p] in the target. Sizes are (height
 """
 
 from collections.abc import Sequence
-from functools import lru_cache
-from functools import reduce
+from functools import lru_cache, reduce
 from typing import Any, TypeVar
 
 import cv2

@@ -120,7 +120,7 @@ class Analyser:
         for stretch in stretches:
             if last is None or stretch[0].flow is None:
                 last = self._look(stretch[0])
-                reference, unchanged = last.frame.picture, np.zeros(last.frame.grid, bool)
+                reference, unchanged = last.frame.grey, np.zeros(last.frame.grid, bool)
                 yield tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))
                 continue
             onwards = displacements(_flows(stretch))[1][0]
@@ -131,7 +131,7 @@ class Analyser:
                 people = (last.owners | look.owners) > 0
                 flows = simplified(_flows(steps), union([*last.detections, *look.detections], last.frame.grid))
                 backwards = displacements(flows)[0][-1]
-                changed, reference = changes(look.frame.picture, reference, backwards, people, self.tuning)
+                changed, reference = changes(look.frame.grey, reference, backwards, people, self.tuning)
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
                 expected = warped(last.frame.picture, backwards)
                 missed = imaging.differs(look.frame.picture, expected, self.tuning.changed_level)

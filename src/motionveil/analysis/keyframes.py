@@ -50,6 +50,10 @@ class Frame:
         return self.picture.shape[0], self.picture.shape[1]
 
     @property
+    def grey(self) -> UInt8Array:
+        return np.asarray(cv2.extractChannel(self.picture, 0))
+
+    @property
     def bright(self) -> UInt8Array:
         """The image in which people are looked for."""
         return brightened(self.image, self.gain)
@@ -166,19 +170,20 @@ def places_of(mask: Mask, count: int) -> list[Box]:
 
 
 def changes(
-    picture: UInt8Array, reference: UInt8Array, flow: Float32Array, covered: Mask, tuning: Tuning
+    grey: UInt8Array, reference: UInt8Array, flow: Float32Array, covered: Mask, tuning: Tuning
 ) -> tuple[Mask, UInt8Array]:
     """Where a keyframe has changed, apart from camera motion and exposure, and the reference for the next one.
 
-    picture: see `Frame`. The reference keeps what each cell looked like when it last changed, so that slow changes add
-    up. flow: from the keyframe to the previous one. covered: its detections, which do not move with the camera.
+    The reference (h, w) keeps what each cell looked like when it last changed, so that slow changes add up. flow: from
+    the keyframe to the previous one. covered: its detections, which do not move with the camera.
+
+    Only luma counts. A change ends the cover of somebody who is missed, and a shift of white balance must not.
     """
-    gain = float(np.median((picture[::8, ::8, 0] + 1.0) / (reference[::8, ::8, 0] + 1.0)))
-    reference = cv2.transform(reference, np.column_stack([gain * np.eye(3), (1 - gain) * np.array([0, 128, 128])]))
-    changed = differs(picture, reference, tuning.changed_level)
+    gain = float(np.median((grey[::8, ::8] + 1.0) / (reference[::8, ::8] + 1.0)))
+    reference = cv2.convertScaleAbs(reference, alpha=gain)
+    changed = differs(grey, reference, tuning.changed_level)
     if (camera := camera_motion(flow, covered.astype(np.float32))) is not None:
-        moving = differs(picture, warped(reference, camera), tuning.changed_level)
+        moving = differs(grey, warped(reference, camera), tuning.changed_level)
         if moving[~covered].sum() < changed[~covered].sum():
-            return moving, picture  # resampling blurs, so that a reference cannot follow a moving camera for long
-    is_far = cv2.absdiff(picture, reference) > 2 * tuning.changed_level
-    return changed, np.where(changed[..., None] | is_far, picture, reference)
+            return moving, grey  # resampling blurs, so that a reference cannot follow a moving camera for long
+    return changed, np.where(changed | (cv2.absdiff(grey, reference) > 2 * tuning.changed_level), grey, reference)

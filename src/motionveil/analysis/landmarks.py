@@ -58,7 +58,7 @@ _REACH = 1.5, 5.0  # least and greatest length of an upper arm, in radii of a he
 _CONFIRMED = 0.6  # least score of somebody whose face or fingers are found
 _SURE_HAND = 0.95  # confidence of a hand that needs no confirmation by a second look
 _FOLLOWED = 0.9  # least confidence of a hand that nothing but its last place points to
-_BANDWIDTH = 1.1  # in bins of colour, for a single cell; it shrinks with the fifth root of their number (Scott, 1979)
+_BANDWIDTH = 1.4  # in bins of hue, for a single cell; it shrinks with the fifth root of their number
 _FACE_PART, _HAND_PART, _LEG_PART = (1 + BODY_PARTS.index(name) for name in ("cheek", "hand", "leg"))
 _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg"))
 
@@ -74,12 +74,11 @@ def with_colours(person: Detection, picture: UInt8Array) -> Detection:
 
 
 def _density(counts: np.ndarray) -> np.ndarray:
-    """A kernel density estimate from a histogram. With plain counts, somebody small would hardly resemble themselves."""
-    total = max(1.0, float(counts.sum()))
-    for length in counts.shape:
-        kernel = np.exp(-0.5 * (np.subtract.outer(*[np.arange(length)] * 2) / (_BANDWIDTH * total**-0.2)) ** 2)
-        counts = np.tensordot(counts, kernel / kernel.sum(0), (0, 1))
-    return counts / total
+    """A histogram (L, a, b) that is smoothed in hue. With plain counts, somebody small hardly resembles themselves."""
+    total, bins = max(1.0, float(counts.sum())), np.arange(len(counts[0]))
+    kernel = np.exp(-0.5 * ((bins[:, None] - bins) / (_BANDWIDTH * total**-0.2)) ** 2)
+    kernel /= kernel.sum(0)
+    return np.asarray(kernel @ counts @ kernel.T / total)
 
 
 def with_landmarks(people: Sequence[Detection], finder: Finder) -> list[Detection]:

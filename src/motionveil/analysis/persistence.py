@@ -71,7 +71,8 @@ class _Witness(NamedTuple):
     rows: int  # of the grid
     is_mirrored: bool  # whether left and right have been exchanged an odd number of times so far
     others: Sequence[Detection]  # in the same keyframe
-    travel: float  # cells by which the picture has moved at their place since their track began
+    since: float  # the time from which they were seen in every keyframe
+    travel: float  # cells by which the picture has moved at their place since then
     evidence: float = 0.0
 
 
@@ -122,8 +123,10 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> It
                 centre = np.array([moments["m10"], moments["m01"]]) / moments["m00"] + person.box[:2]
                 last = before.get(person.track)
                 others = [each for each in keyframe.detections if each is not person]
-                is_turned, travel = _is_mirrored(person, last), _travel(person, centre, last, keyframe)
-                now = _Witness(time, seconds, person, centre, keyframe.grid[0], is_turned, others, travel)
+                way = last.since if last else time, _travel(person, centre, last, keyframe)
+                now = _Witness(
+                    time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last), others, *way
+                )
                 witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe))
         yield _Weighed(time, keyframe, witnesses)
 
@@ -423,7 +426,8 @@ def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
     head = _head_of(then)
     head = head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0)
     # A head moves with the picture. One that is farther away is something else, to which the mask has passed.
-    reach = 2 * head.radius + 2 * abs(now.travel - then.travel) * (head.radius <= _CLOSE_UP * now.rows)
+    travel = abs(now.travel - then.travel) if now.since == then.since else np.inf
+    reach = 2 * (head.radius if head.radius > _CLOSE_UP * now.rows else head.radius + travel)
     if guess and _are_alike(guess, head) and np.hypot(guess.x - head.x, guess.y - head.y) < reach:
         return head._replace(x=guess.x, y=guess.y)
     x, y = head[:2] + (now.centre - then.centre) * (np.linalg.norm(now.centre - then.centre) < reach)
