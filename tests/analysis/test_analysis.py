@@ -46,6 +46,19 @@ def test_a_tiny_change_makes_a_keyframe_if_it_may_be_a_person(colour: tuple[int,
     assert (7 in [keyframe.index for keyframe in scene_of(frames).keyframes()]) == (colour == RED)
 
 
+def test_somebody_who_is_as_bright_as_the_wall_makes_a_keyframe() -> None:
+    frames = film(20)
+    frames[7, TOP:BOTTOM, 100:120] = frames[7, TOP:BOTTOM, 100:120] + np.array([14, 14, -110])
+    assert covered(frames, scene_of(frames))[7, TOP:BOTTOM, 100:120].all()
+
+
+def test_a_shift_of_white_balance_does_not_end_the_cover_of_a_sleeper() -> None:
+    frames, finder = film(75, (RED, lambda t: 100)), ColourFinder()
+    finder.score, finder.saturation = (lambda left: 0.9 * (len(finder.looks) < 3)), 120
+    frames[40:] = frames[40:] + np.array([20, -3, -38]).clip(-frames[40:].astype(int), 255 - frames[40:])
+    assert covered(frames, scene_of(frames, finder))[:, TOP:BOTTOM, 100 : 100 + WIDTH].all()
+
+
 def test_a_dissolve_is_covered_from_its_first_frame() -> None:
     share = np.linspace(-0.5, 1.3, 90).clip(0, 1)[:, None, None, None]
     frames = ((1 - share) * film(90, seed=5) + share * film(90, (RED, lambda t: 100))).astype(np.uint8)

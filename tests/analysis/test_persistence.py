@@ -294,6 +294,15 @@ def test_a_guessed_head_keeps_its_size() -> None:
     assert all(each.head is None or Head(*each.head).radius < 20 for each in people)
 
 
+@pytest.mark.parametrize("speed", [0, 6])
+def test_a_head_follows_its_mask_only_as_far_as_the_picture_moves(speed: int) -> None:
+    known = replace(bust(20), head=np.array(Head(90, 90, 10, 0, 1, 0, 0, -1, 0.9), np.float32))
+    keyframes = keyframes_of([known] * 10 + [replace(bust(20), left=90)] * 3)
+    keyframes[10] = replace(keyframes[10], flows=np.full((1, 40, 40, 2), (-speed, 0), np.float32))
+    head = [*persistent(keyframes, Tuning())][11].detections[0].head
+    assert (head is not None and head[0] == pytest.approx(140)) == bool(speed)
+
+
 def test_copies_do_not_confirm_a_guessed_head() -> None:
     assert all(each.head is None for each in decided([replace(bust(30), is_assumed=n != 5) for n in range(10)]))
 

@@ -11,9 +11,10 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.gaps import carried
+from motionveil.analysis.landmarks import with_colours
 from motionveil.analysis.merging import separated
 from motionveil.analysis.refinement import Summary, keyed, numbered, resolve, summarise
-from motionveil.analysis.tracking import Tracker, best_pairs
+from motionveil.analysis.tracking import Tracker, best_pairs, similarity
 from motionveil.analysis.tuning import INDISTINCT, Tuning
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
 
@@ -194,3 +195,16 @@ def test_a_piece_that_splits_off_once_is_expected_again_only_if_it_has_landmarks
     piece = replace(person(40, 0.5), cells=np.ones((40, 30), np.uint8), head=head)
     frames = [(person(40, 0),), (person(40, 0), piece), (person(40, 0),), (person(40, 0),), (person(40, 0.8),)]
     assert tracked(frames, Tuning())[-1].detections[0].track == track
+
+
+@pytest.mark.parametrize(
+    ("colour", "is_same"), [((160, 150, 60), True), ((60, 90, 200), False), ((90, 85, 20), False)], ids=str
+)
+def test_somebody_small_resembles_themselves_and_nobody_else(colour: tuple[int, ...], is_same: bool) -> None:
+    small, random = Detection(0, 0, np.ones((10, 3), np.uint8), 0.9), np.random.default_rng(0)
+
+    def colours(mean: tuple[int, ...]) -> Any:
+        return with_colours(small, random.normal(mean, 12, (10, 3, 3)).clip(0, 255).astype(np.uint8)).colours
+
+    likeness = np.median([similarity(colours((160, 150, 60)), colours(colour)) for _ in range(20)])
+    assert likeness > Tuning().same_colours if is_same else likeness < Tuning().similar_colours

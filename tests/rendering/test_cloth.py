@@ -1,18 +1,20 @@
-"""Where trousers begin on a figure without joints."""
+"""The trousers and sleeves of a figure without joints."""
 
 import numpy as np
 import pytest
 
-from motionveil._core.types import BODY_PARTS, Silhouette
+from motionveil._core.types import BODY_PARTS, Silhouette, UInt8Array
 from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
 
+ARM, TORSO, LEG = (1 + BODY_PARTS.index(name) for name in ("arm", "torso", "leg"))
+
 
 def dressed(waist: int, top: int = 0) -> Silhouette:
-    parts = np.full((100, 30), 1 + BODY_PARTS.index("torso"), np.uint8)
-    parts[waist:] = 1 + BODY_PARTS.index("leg")
+    parts = np.full((100, 30), TORSO, np.uint8)
+    parts[waist:] = LEG
     return Silhouette(1, (0, top, 30, top + 100), (200, 200), np.ones(parts.shape, np.float32), parts, None, None)
 
 
@@ -28,10 +30,38 @@ def test_a_waist_moves_with_the_body_at_once_and_with_its_parts_slowly() -> None
 
 def test_a_leg_that_is_raised_above_the_waist_wears_trousers() -> None:
     parts = np.zeros((100, 70), np.uint8)
-    parts[:, :30], parts[:75, 55:], parts[60:75, 30:] = dressed(50).parts, *[1 + BODY_PARTS.index("leg")] * 2
-    person = Silhouette(1, (0, 0, 70, 100), (200, 200), (parts > 0).astype(np.float32), parts, None, None)
-    (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0)
-    picture = np.zeros((200, 200, 3), np.uint8)
-    for layer in layers_of(person, [], Outfit((200, 0, 0), (0, 0, 200)), cloth, Heads(), 1.0):
-        lay(picture, 1.0, layer)
+    parts[:, :30], parts[:75, 55:], parts[60:75, 30:] = dressed(50).parts, LEG, LEG
+    picture = picture_of(parts)
     assert (picture[10, 15].argmax(), picture[10, 62].argmax()) == (0, 2)
+
+
+@pytest.mark.parametrize(
+    ("width", "is_parted"), [(14, False), (36, True), (80, False)], ids=["one leg", "a skirt", "seated"]
+)
+def test_only_somebody_who_stands_gets_a_gap_between_two_legs(width: int, is_parted: bool) -> None:
+    parts = np.zeros((100, 80), np.uint8)
+    parts[:50, 28:52], parts[50:, 40 - width // 2 : 40 + width // 2] = TORSO, LEG
+    is_drawn = picture_of(parts).any(2)
+    assert is_drawn[90, 40] != is_parted
+    assert is_drawn[[55, 90, 90], [40, 43 - width // 2, 36 + width // 2]].all()
+
+
+@pytest.mark.parametrize(("count", "has_relief"), [(1, False), (20, True)])
+def test_an_arm_stands_out_if_the_parts_keep_showing_it(count: int, has_relief: bool) -> None:
+    plain = np.full((120, 120), TORSO, np.uint8)
+    with_arm = plain.copy()
+    with_arm[45:70, 20:100] = ARM
+    shadow = picture_of(*[plain] * 20, *[with_arm] * count)[73, 30:90, 0] / picture_of(plain)[73, 30:90, 0]
+    assert (shadow.mean() < 0.9) == has_relief
+
+
+def picture_of(*frames: UInt8Array) -> UInt8Array:
+    """The last picture of a figure with these parts, a red top and blue trousers."""
+    shapes = ((1, (0, 0, *each.shape[::-1]), (200, 200), (each > 0).astype(np.float32), each) for each in frames)
+    people = [Silhouette._make([*each, None, None, 0.0]) for each in shapes]
+    cloth, picture = Cloth(draw_texture(np.random.default_rng(0)), people[0]), np.zeros((200, 200, 3), np.uint8)
+    for index, person in enumerate(people):
+        cloth.advance(person, np.zeros((100, 100, 2), np.float32), index / 25)
+    for layer in layers_of(people[-1], [], Outfit((200, 0, 0), (0, 0, 200)), cloth, Heads(), 1.0):
+        lay(picture, 1.0, layer)
+    return picture
