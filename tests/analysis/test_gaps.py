@@ -46,6 +46,12 @@ def has_figure(keyframe: Keyframe) -> bool:
     return figure is not None and figure.number > 0
 
 
+@pytest.mark.parametrize("step", [0, 15])
+def test_a_runner_who_is_lost_leaves_a_cover_but_no_figure_behind(step: int) -> None:
+    last = refined([*(somebody().shifted(step * index, 0) for index in range(6)), *[None] * 8], NOWHERE)[-1]
+    assert (len(last.detections), has_figure(last)) == (1, step == 0)
+
+
 @pytest.mark.parametrize(("changed", "count"), [(NOWHERE, 1), ((50, 62, 70, 110), 1), ((50, 50, 70, 110), 0)])
 def test_an_unchanged_fringe_does_not_keep_the_cover_of_somebody_who_is_gone(changed: Box, count: int) -> None:
     assert len(refined([somebody(), *[None] * 9], changed)[-1].detections) == count

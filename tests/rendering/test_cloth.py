@@ -55,6 +55,13 @@ def test_an_arm_stands_out_if_the_parts_keep_showing_it(count: int, has_relief: 
     assert (shadow.mean() < 0.9) == has_relief
 
 
+@pytest.mark.parametrize(("height", "has_head"), [(20, True), (60, False)])
+def test_only_somebody_distant_gets_a_head_that_their_silhouette_lacks(height: int, has_head: bool) -> None:
+    parts = np.zeros((80, 20), np.uint8)
+    parts[10:, 7:13][: height // 2], parts[10 + height // 2 : 10 + height, 7:13] = TORSO, LEG
+    assert picture_of(parts)[8].any() == has_head
+
+
 def picture_of(*frames: UInt8Array) -> UInt8Array:
     """The last picture of a figure with these parts, a red top and blue trousers."""
     shapes = ((1, (0, 0, *each.shape[::-1]), (200, 200), (each > 0).astype(np.float32), each) for each in frames)

@@ -29,6 +29,7 @@ from .tuning import INDISTINCT, INSTANT, Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
 _DISTANT = 0.25  # length, relative to the short side, up to which a passing car can hide somebody at once
+_RESTING = 0.5  # speed up to which somebody may be at rest, in their lengths per second
 
 
 @dataclass(frozen=True)
@@ -174,6 +175,7 @@ def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tu
     if not (summary.is_convincing(tuning) and (returns or max(own, default=1) >= tuning.unchanged_share)):
         return _Presence.POSSIBLE
     is_still = min(own, default=0) >= 1 - tuning.sliver and (returns or around >= 1 - tuning.sliver / 2)
+    is_still &= abs(person.velocity) < _RESTING * max(seen.cells.shape)  # who was on the move has hardly stayed
     is_evident = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(seen, keyframe.grid[1])
     return _Presence.EVIDENT if is_evident else _Presence.LIKELY
 

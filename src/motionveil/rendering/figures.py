@@ -35,7 +35,7 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
-from .cloth import Cloth
+from .cloth import Cloth, Waist
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
 from .trousers import add_trousers, part_legs
@@ -50,6 +50,7 @@ _MUTED = 0.9  # share of grey in the top of a large, wholly vague figure
 _ABOVE = 20  # levels by which that grey is brighter than a dark scene
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
+_DISTANT = 24  # height in cells below which a head is less than three cells wide
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
 # From where to where a piece beyond the bones comes to be drawn: its length in upper arms, that length relative to the
 # root of its area, and its share of the silhouette.
@@ -119,7 +120,7 @@ def layers_of(
     sides, reach = [_side(keypoints, side) for side in order], reach_of(keypoints)
     if all(each.seen < 3 for each in sides):  # without any foot, the pose network makes up knees
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
-    head = None if person.head is None else Head(*person.head.tolist())
+    head = _distant_head(person, cloth.waist) if person.head is None else Head(*person.head.tolist())
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others)
     yield (body := _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale))
     if head is not None:
@@ -162,6 +163,16 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
     return person._replace(
         shares=np.maximum(person.shares, hidden), parts=np.where(hidden, np.uint8(_TORSO), person.parts)
     )
+
+
+def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
+    """A head without a face on somebody distant who stands. Theirs is too small for the silhouette to show it."""
+    rows, columns = np.nonzero(person.shares > 0.5)
+    is_upright = 0.2 < waist.share < 0.9 and direction(waist.axis).imag > 0.7
+    if not (is_upright and len(rows) and rows[0] + person.box[1] > 0 and (height := np.ptp(rows) + 1) < _DISTANT):
+        return None
+    x = columns[rows < rows[0] + 0.25 * height].mean() + person.box[0]
+    return Head(float(x), float(rows[0] + person.box[1] - 0.03 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
 
 
 def _points(keypoints: Float32Array) -> list[complex]:
