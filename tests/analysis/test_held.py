@@ -51,6 +51,20 @@ def test_a_ball_that_the_network_misses_is_visible_where_it_looks_the_same(colou
     assert cover[pixels_of(frames, RED)].all()
 
 
+def test_an_outline_with_a_dent_and_a_bump_snaps_to_the_edges() -> None:
+    class Sloppy(ColourFinder):
+        def held(self, frame: UInt8Array, window: Any, patches: int) -> Any:
+            frame = frame.copy()
+            frame[72:78, 100:104], frame[72:78, 120:124] = RED, THING
+            return super().held(frame, window, patches)
+
+    frames = film(COUNT, (RED, lambda t: 100), (RED, lambda t: 80), (RED, lambda t: 120))
+    frames[:, 65:85, 100:120] = THING
+    cover = covered(frames, scene_of(frames, Sloppy(has_heads=True)))
+    assert not cover[1:, 72:78, 102:118].any()
+    assert cover[pixels_of(frames, RED)].all()
+
+
 @pytest.mark.parametrize("moment", [range(1), range(19, 22)])
 def test_what_looks_like_a_thing_for_a_moment_stays_covered(moment: range) -> None:
     frames, _ = juggling(moment)

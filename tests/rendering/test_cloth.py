@@ -41,7 +41,7 @@ def test_a_leg_that_is_raised_above_the_waist_wears_trousers() -> None:
 def test_only_somebody_who_stands_gets_a_gap_between_two_legs(width: int, is_parted: bool) -> None:
     parts = np.zeros((100, 80), np.uint8)
     parts[:50, 28:52], parts[50:, 40 - width // 2 : 40 + width // 2] = TORSO, LEG
-    is_drawn = picture_of(parts).any(2)
+    is_drawn = picture_of(parts).max(2) > 0
     assert is_drawn[90, 40] != is_parted
     assert is_drawn[[55, 90, 90], [40, 43 - width // 2, 36 + width // 2]].all()
 

@@ -23,6 +23,7 @@ _LARGE = 0.25  # least length of somebody who is searched, relative to the short
 _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
 _WHOLE = 0.75  # share of its last view that must be found again
 _RIM, _ALIKE = 0.15, 36  # share of its radius that may show its surroundings; and levels by which it may differ
+_SNAP = 0.3  # distance over which an outline follows edges, relative to the root of its area
 _WITNESSES = 4  # frames of a stretch in which a thing must be sure
 _PATIENCE, _BLURRED = 0.3, 0.13  # seconds for which a lost thing is looked for, and for which a match is enough
 Look = Callable[[UInt8Array, Box, int], Float32Array]  # the logits of things in a window, seen with so many patches
@@ -69,9 +70,18 @@ def _is_near(thing: Detection, people: Iterable[Detection]) -> bool:
 
 def _with_things(keyframe: Keyframe, seen: Sequence[_Seen]) -> Keyframe:
     indices = range(keyframe.index + 1 - len(keyframe.times), keyframe.index + 1)
-    things = [[each.thing for each in seen if each.frame.index == index] for index in indices]
+    things = [[_outlined(each) for each in seen if each.frame.index == index] for index in indices]
     masks = np.stack([union(each, keyframe.grid) for each in things]) if any(things) else None
     return replace(keyframe, held=masks)
+
+
+def _outlined(seen: _Seen) -> Detection:
+    """A thing whose outline follows the edges in its frame. The network's wobbles, and takes in bits of people."""
+    radius = max(2, round(_SNAP * np.sqrt(seen.thing.cells.sum())))
+    window = grown(seen.thing.box, radius, seen.frame.grid) or seen.thing.box
+    picture = imaging.resize_image(seen.frame.bright, seen.frame.grid)[slices(window)]
+    shares = imaging.guided_filter(seen.thing.within(window).astype(np.float32), picture, radius)
+    return replace(seen.thing, left=window[0], top=window[1], cells=(imaging.smooth(shares, 0.7) > 0.5).view(np.uint8))
 
 
 def _hints(frame: Frame, people: Iterable[Detection], look: Look) -> list[Detection]:

@@ -54,7 +54,7 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
     inwards, half = np.minimum(columns - left, right - columns) / size, (right - left) / 2 / size
     # The gap opens below the crotch, however wide the hips are.
     opening = 0.5 * (depths - _CROTCH) * certainty
-    gaps = np.minimum(half - np.interp(depths, (_CROTCH, _KNEE), _WIDTHS), opening) * is_inside.any(1)[:, None]
+    gaps = np.minimum(half - np.interp(depths, (_CROTCH, _KNEE), _WIDTHS), opening) * is_inside.max(1)[:, None]
     widths = np.maximum(half - np.maximum.accumulate(gaps), _SLIMMEST)
     cv2.min(shape, cv2.convertScaleAbs((0.5 + (widths - inwards) * size / 1.5).clip(0, 1), alpha=255), shape)
     seam = np.exp(-(((inwards - np.minimum(widths, half)) / 0.035) ** 2)) * (20 * opening).clip(0, 1)
