@@ -12,6 +12,7 @@ from .layers import Colour, Window, blurred, direction
 _BOTH = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
 # Lengths are relative to the root of the area of a silhouette. Limits come in pairs, so that nothing appears at once.
 _STANDING = 1.55, 1.8  # height between which somebody ceases to sit or crouch
+_BUILD = 0.42  # that root relative to the height of a whole person
 _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
 _SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
@@ -48,6 +49,7 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
     certainty *= np.interp(waist.share, (0.15, 0.25, 0.75, 0.85), (0, 1, 1, 0))
     if not certainty:
         return
+    size = max(size, _BUILD * float(np.ptp(np.nonzero(is_inside)[0])))  # half-hidden people have no thinner legs
     rows, columns = np.arange(len(shape))[:, None], np.arange(shape.shape[1])
     depths = (rows - (waist.middle - window.origin).imag * window.scale) / size
     left, right = is_inside.argmax(1)[:, None], len(columns) - 1 - is_inside[:, ::-1].argmax(1)[:, None]
