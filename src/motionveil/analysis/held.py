@@ -79,9 +79,14 @@ def _outlined(seen: _Seen) -> Detection:
     """A thing whose outline follows the edges in its frame. The network's wobbles, and takes in bits of people."""
     radius = max(2, round(_SNAP * np.sqrt(seen.thing.cells.sum())))
     window = grown(seen.thing.box, radius, seen.frame.grid) or seen.thing.box
-    picture = imaging.resize_image(seen.frame.bright, seen.frame.grid)[slices(window)]
+    picture = _pixels(seen.frame, window)
     shares = imaging.guided_filter(seen.thing.within(window).astype(np.float32), picture, radius)
     return replace(seen.thing, left=window[0], top=window[1], cells=(imaging.smooth(shares, 0.7) > 0.5).view(np.uint8))
+
+
+def _pixels(frame: Frame, box: Box) -> UInt8Array:
+    """The cells (h, w, 3) of a box in RGB."""
+    return imaging.resize_image(frame.bright, frame.grid)[slices(box)]
 
 
 def _hints(frame: Frame, people: Iterable[Detection], look: Look) -> list[Detection]:
@@ -130,13 +135,12 @@ def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_See
 
 def _matched(view: _Seen, place: Detection, frame: Frame) -> Detection | None:
     """The cells near a place that look like the inside of a thing in another frame; None unless nearly all do."""
-    grid, (height, width) = frame.grid, view.thing.cells.shape
+    height, width = view.thing.cells.shape
     depths = imaging.distance_transform(np.pad(view.thing.cells > 0, 1))[1:-1, 1:-1]
     inside = depths > _RIM * depths.max()
-    if (window := grown(place.box, max(height, width), grid)) is None or inside.sum() < _LEAST:
+    if (window := grown(place.box, max(height, width), frame.grid)) is None or inside.sum() < _LEAST:
         return None
-    template = imaging.resize_image(view.frame.bright, grid)[slices(view.thing.box)]
-    picture = imaging.resize_image(frame.bright, grid)[slices(window)]
+    template, picture = _pixels(view.frame, view.thing.box), _pixels(frame, window)
     errors = cv2.matchTemplate(picture, template, cv2.TM_SQDIFF, mask=inside.view(np.uint8)) / inside.sum()
     least, _, (x, y), _ = cv2.minMaxLoc(errors)
     if (errors < least + _ALIKE**2 / 2).sum() > inside.sum() / 2:  # a white ball matches anywhere on a white shirt

@@ -11,6 +11,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.motion import warped
+from ..scene.scene import has_values
 from .layers import Window, blurred, lit, slopes
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
@@ -90,7 +91,7 @@ class Cloth:
         offsets = warped(cv2.resize(self._offsets, flow.shape[1::-1]), flow) + cv2.multiply(flow, (1 / x, 1 / y, 0, 0))
         matrix = np.array([[x, 0, x * person.box[0]], [0, y, y * person.box[1]]])
         weights = cv2.warpAffine(person.shares, matrix, flow.shape[1::-1])
-        arms = np.isin(person.parts, (_HAND, _ARM)) * person.shares
+        arms = has_values(person.parts, (_HAND, _ARM)) * person.shares
         arms = cv2.warpAffine(blurred(arms, 0.5 / x), matrix, flow.shape[1::-1])
         self._arms = arms + np.float32(memory) * (warped(cv2.resize(self._arms, flow.shape[1::-1]), flow) - arms)
         mean = cv2.mean(offsets, (weights > 0.5).view(np.uint8) if weights.max() > 0.5 else None)
