@@ -160,6 +160,10 @@ class Finder:
             estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
         )
 
+    def crop(self, square: Square, size: int) -> UInt8Array:
+        """See `Square.crop`."""
+        return self._enlarged(square).crop(self.image, size)
+
     def pose(self, square: Square) -> Pose:
         """The body whose hips are in the middle of a square."""
         pose = self.estimator.pose(self.image, self._enlarged(square))

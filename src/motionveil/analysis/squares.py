@@ -10,7 +10,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..networks.landmarks import Square
-from ..scene.keypoints import ELBOW, INDEX, PINKY, VISIBLE, WRIST, Head, reach_of
+from ..scene.keypoints import ELBOW, INDEX, PINKY, VISIBLE, WRIST, Head, reach_of, unit
 from ..scene.scene import FRINGE, HEAD, Detection, has_values
 
 _TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
@@ -48,6 +48,12 @@ def square_of_hand(hand: Float32Array, least: float) -> Square:
     points = hand[:, :2]
     side = max(2 * float(np.ptp(points, axis=0).max()), least)
     return Square((points.min(0) + points.max(0)) / 2, side, angle_of(points[9] - points[0]))
+
+
+def square_of_bust(head: Head) -> Square:
+    """The square around a head and its shoulders, for `PersonClassifier.bust`."""
+    down = unit(np.array(head[3:5], np.float32))
+    return Square(head[:2] + 0.6 * head.radius * down, 5 * head.radius, angle_of(-down))
 
 
 def squares_at_wrists(keypoints: Float32Array) -> Iterator[tuple[int, Square]]:

@@ -26,6 +26,11 @@ class Square(NamedTuple):
         turn = np.array([[across, -down], [down, across]])
         return np.column_stack([turn, self.centre - turn.sum(1) * (size - 1) / 2]).astype(np.float32)
 
+    def crop(self, image: UInt8Array, size: int) -> UInt8Array:
+        """What it shows of an image (H, W, C), upright and with so many pixels a side; 0 beyond the image."""
+        flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+        return np.asarray(cv2.warpAffine(image, self.matrix(size), (size, size), flags=flags))
+
     def distance(self, other: Square) -> float:
         """How far its corners are from those of another square at most, relative to its side."""
         turned = self.side * np.exp(1j * self.angle) - other.side * np.exp(1j * other.angle)
@@ -121,8 +126,7 @@ class LandmarkEstimator:
 
 
 def _crop(image: UInt8Array, square: Square, size: int) -> Float32Array:
-    crop = cv2.warpAffine(image, square.matrix(size), (size, size), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
-    return crop[None].astype(np.float32) / np.float32(255)
+    return square.crop(image, size)[None].astype(np.float32) / np.float32(255)
 
 
 def _on_peaks(points: Float32Array, heatmaps: Float32Array) -> Float32Array:
