@@ -19,8 +19,6 @@ from torch.nn import functional
 from tqdm import tqdm
 
 from motionveil.networks.dinov2 import (
-    BUST_PATH,
-    BUST_TOKENS,
     CLUTTER_PATH,
     HEAD_PATH,
     HELD_PATH,
@@ -29,13 +27,12 @@ from motionveil.networks.dinov2 import (
     OWNERS_TOKENS,
     PEOPLE_TOKENS,
     TRUNK_PATH,
-    bust_features,
 )
 from motionveil.networks.engine import FileSource, load_network
+from motionveil.networks.probes import PROBES_PATH
 
 from ..encoder.data import IGNORE, PERSON, Photo, load_photos
 from .adverse import mixed_views
-from .busts import bust_views, fitted
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
 from .head import Head
@@ -43,6 +40,7 @@ from .held import held_views
 from .held_head import HeldHead
 from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
 from .owners_head import OwnersHead
+from .probes import trained_probes
 from .trunk import CHANNELS, published_weights, trunk_graph
 from .views import View, blurred_view, close_view, random_view
 
@@ -154,26 +152,17 @@ def train_held(photos: Sequence[Photo], cache: Path) -> None:
     onnx.save(head.graph(HELD_TOKENS), HELD_PATH)
 
 
-def train_busts(photos: Sequence[Photo]) -> None:
-    """Write the linear probe for heads. The indoor photographs all show the same few people."""
-    trunk = load_network(FileSource(TRUNK_PATH, BUST_TOKENS, dynamic=True))
-    chosen = [each for index, each in enumerate(photos) if each.domain != "indoor" or index % 6 == 0]
-    views = bust_views(tqdm(chosen, "busts"), [each for each in photos if each.domain == "empty"])
-    samples = [(bust_features(trunk(image[None])[0][0]), labels) for image, labels in views]
-    save_file({"weights": fitted(*map(np.stack, zip(*samples, strict=True)))}, BUST_PATH)
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
     parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 34 GB")
-    parser.add_argument("--only", choices=("people", "owners", "clutter", "held", "busts"), help="train only this")
+    parser.add_argument("--only", choices=("people", "owners", "clutter", "held", "probes"), help="train only this")
     arguments = parser.parse_args()
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
     photos = load_photos(arguments.data, "train")
-    if arguments.only in (None, "busts"):
-        train_busts(photos)
-    if arguments.only == "busts":
+    if arguments.only in (None, "probes"):
+        save_file(trained_probes(photos), PROBES_PATH)
+    if arguments.only == "probes":
         return
     if arguments.only == "held":
         train_held(photos, arguments.out)

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from motionveil.networks.engine import FileSource, load_network
+from motionveil.networks.landmarks import Square
 
 torch = pytest.importorskip("torch")
 pytest.importorskip("onnx")
@@ -19,6 +20,7 @@ from recipes.dinov2.head import Head  # noqa: E402
 from recipes.dinov2.held import THING  # noqa: E402
 from recipes.dinov2.held_head import HeldHead  # noqa: E402
 from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
+from recipes.dinov2.probes import Place, fitted, view_of  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
 from recipes.encoder.data import PERSON, Photo  # noqa: E402
 
@@ -60,6 +62,24 @@ def test_fine_tuning_starts_from_the_written_head(tmp_path: Path) -> None:
     second.start_from(tmp_path / "head.onnx")
     for one, two in zip(first(tokens), second(tokens), strict=True):
         assert torch.allclose(one, two, atol=2e-3)
+
+
+def test_a_probe_learns_only_from_the_labels_that_are_known() -> None:
+    features = np.column_stack([np.random.default_rng(0).normal(size=(200, 2)), np.ones(200)]).astype(np.float32)
+    labels = (features[:, :2] > 0).astype(np.float32)
+    labels[40:, 1] = np.nan
+    weights = fitted(zip(features, labels, strict=True), (0.001, 0.001))
+    assert (((features @ weights > 0) == (features[:, :2] > 0)).mean(0) > 0.9).all()
+
+
+def test_a_mirrored_head_is_turned_the_other_way() -> None:
+    image = np.repeat(np.repeat(np.array([[[40], [220]]], np.uint8), 100, 1), 200, 0).repeat(3, 2)
+    photo = Photo("light on the right", "wild", (image,), 0 * image[..., 0], 200)
+    place = Place("bust", photo, Square(np.array([100.0, 100.0]), 80), (1, 0.9, 0))
+    views = [view_of(place, np.random.default_rng(seed)) for seed in range(40)]
+    agree = [(crop[49, 62].sum() > crop[49, 36].sum()) == (labels[1] > 0.5) for crop, labels in views]
+    assert np.mean(agree) > 0.8
+    assert {(round(float(labels[1]), 1), *labels[::2]) for _, labels in views} == {(0.9, 1, 0), (0.1, 1, 0)}
 
 
 def test_labels_lie_on_the_people_in_mixed_views() -> None:

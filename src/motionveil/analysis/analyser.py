@@ -18,7 +18,6 @@ from ..scene.motion import displacements, shift_of, simplified, warped
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
-from .busts import with_busts
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
 from .exposure import brightened, gain_of
@@ -48,6 +47,7 @@ from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
 from .things import ThingFinder
 from .tracking import Tracker
 from .tuning import Tuning
+from .verification import verified
 
 
 @dataclass(frozen=True, eq=False)
@@ -120,7 +120,7 @@ class Analyser:
         last: _Look | None = None
         for stretch in stretches:
             if last is None or stretch[0].flow is None:
-                last = self._with_busts(self._look(stretch[0]))
+                last = self._verified(self._look(stretch[0]))
                 reference, unchanged = last.frame.grey, np.zeros(last.frame.grid, bool)
                 yield tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))
                 continue
@@ -128,7 +128,7 @@ class Analyser:
             end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, last.frame.grid))
             for found in [*self._between(last, stretch, end), end]:
                 steps = [frame for frame in stretch if last.frame.index < frame.index <= found.frame.index]
-                look = self._with_busts(self._followed(found, last, steps))
+                look = self._verified(self._followed(found, last, steps))
                 people = (last.owners | look.owners) > 0
                 flows = simplified(_flows(steps), union([*last.detections, *look.detections], last.frame.grid))
                 backwards = displacements(flows)[0][-1]
@@ -156,11 +156,11 @@ class Analyser:
         people = [each if each.colours is not None else with_colours(each, picture) for each in people]
         return _Look(look.frame, look.opinion, (*people, *things), owners_of(people, grid), lost)
 
-    def _with_busts(self, look: _Look) -> _Look:
+    def _verified(self, look: _Look) -> _Look:
         if self.people is None or self.landmarks is None or not look.detections:
             return look
         finder = Finder.of(look.frame.bright, self.landmarks)
-        return replace(look, detections=tuple(with_busts(look.detections, self.people.bust, finder)))
+        return replace(look, detections=tuple(verified(look.detections, self.people.classifier.probe, finder)))
 
     def _between(self, first: _Look, frames: Sequence[Frame], last: _Look) -> list[_Look]:
         """Look at frames between two keyframes, until all are explained. frames: those after the first keyframe."""

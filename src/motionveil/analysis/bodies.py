@@ -39,6 +39,7 @@ from .landmarks import Finder, body_of, is_same_hand, may_be_limb, with_more_han
 from .squares import angle_of, proposed_square
 
 GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
+LIMB = 0.36  # the width of one, in upper arms
 _SURE, _SETTLED = 0.98, 0.25  # the least confidence of a pose, and its largest move at a second look, in upper arms
 _SIDE = 9.0  # of the square around a body, in upper arms
 _REACH = 8  # least length of an upper arm, in pixels
@@ -141,6 +142,13 @@ def _parts(keypoints: Float32Array, head: Float32Array, grid: tuple[int, int]) -
         cv2.polylines(bones, [points[np.add(chain, side)]], False, 1 + BODY_PARTS.index(name))
     cv2.circle(bones, (round(head[0]), round(head[1])), round(1.2 * head[2]), 1 + BODY_PARTS.index("cheek"), cv2.FILLED)
     return imaging.nearest_values(bones)
+
+
+def with_covered_limb(person: Detection, joints: Float32Array, grid: tuple[int, int]) -> Detection:
+    """Somebody whose fringe includes a limb through joints (n, 2 or more), so that it needs no landmarks."""
+    line, width = np.rint(joints[:, :2]).astype(np.int32), int(LIMB * reach_of(np.array(person.keypoints))) + 3
+    cells = cv2.polylines(np.zeros(grid, np.uint8), [line], False, FRINGE, width)
+    return united(person, cropped(np.asarray(cells, np.uint8), whole(grid), 0) or person)
 
 
 def with_limbs(people: Sequence[Detection], grid: tuple[int, int]) -> list[Detection]:

@@ -13,7 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
-from ..networks.dinov2 import PATCH, Bust, OwnerMaps, PersonClassifier
+from ..networks.dinov2 import PATCH, OwnerMaps, PersonClassifier
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
 from ..scene.scene import (
@@ -142,10 +142,6 @@ class PeopleFinder:
         """The logits of things that people can hold, in the cells of a window of a frame."""
         logits = self.classifier.things(_crop(frame, window), patches)
         return imaging.resize_map(logits, (window[3] - window[1], window[2] - window[0]))
-
-    def bust(self, crop: UInt8Array) -> Bust:
-        """See `PersonClassifier.bust`."""
-        return self.classifier.bust(crop)
 
     def glance(self, frame: UInt8Array, places: Iterable[Box], cells: Mask) -> bool:
         """Whether the segmenter, looking at these boxes of a frame, takes any of the cells of a mask for a person."""

@@ -51,9 +51,14 @@ def square_of_hand(hand: Float32Array, least: float) -> Square:
 
 
 def square_of_bust(head: Head) -> Square:
-    """The square around a head and its shoulders, for `PersonClassifier.bust`."""
+    """The square around a head and its shoulders, for the probe of that name."""
     down = unit(np.array(head[3:5], np.float32))
     return Square(head[:2] + 0.6 * head.radius * down, 5 * head.radius, angle_of(-down))
+
+
+def square_of_forearm(elbow: Float32Array, wrist: Float32Array, reach: float) -> Square:
+    """The square for the probe of that name, in which the hand points up. reach: see `reach_of`."""
+    return Square(0.9 * wrist + 0.1 * elbow, 2.8 * reach, angle_of(wrist - elbow))
 
 
 def squares_at_wrists(keypoints: Float32Array) -> Iterator[tuple[int, Square]]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import cached_property
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -12,6 +11,7 @@ from .. import imaging
 from .._core.errors import OptionError
 from .._core.types import Float32Array, UInt8Array
 from .engine import FileSource, InferenceNetwork, load_network
+from .probes import PROBE_PATCHES, PROBE_TOKENS, PROBES_PATH, Probe, features_of
 from .weights import ASSETS
 
 NAME, PATCH, BLOCKS = "dinov2_vits14", 14, 12
@@ -20,9 +20,6 @@ PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trun
 OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
 CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion on people, from the same tokens
 HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", OWNERS_TOKENS[-1:]  # the same for the things that they hold
-BUST_PATH, BUST_TOKENS = ASSETS / "dinov2_busts.safetensors", OWNERS_TOKENS[-1:]  # a linear probe for people's heads
-BUST = 7 * PATCH  # the side of its input, in pixels
-_REGIONS = np.s_[:2, 2:5], np.s_[2:4, 1:3], np.s_[2:4, 3:4], np.s_[2:4, 4:6], np.s_[5:, 1:6]  # crown, face, shoulders
 
 
 class PersonMaps(NamedTuple):
@@ -51,26 +48,6 @@ class OwnerMaps(NamedTuple):
     embeddings: Float32Array
 
 
-class Bust(NamedTuple):
-    """What DINOv2 sees in a crop of a head and its shoulders. All are logits, and 0 means that it cannot tell.
-
-    Attributes:
-        is_head: That a head is in its place in the crop.
-        right: That it is turned to the right of the crop, rather than to the left.
-        away: That it is turned away from the camera.
-    """
-
-    is_head: float
-    right: float
-    away: float
-
-
-def bust_features(tokens: Float32Array) -> Float32Array:
-    """The input (1921,) of the linear probe, from `BUST_TOKENS` (7, 7, 384): their means by region, and a 1."""
-    tokens = (tokens - tokens.mean(2, keepdims=True)) / tokens.std(2, keepdims=True)
-    return np.append([tokens[each].mean((0, 1)) for each in _REGIONS], np.float32(1))
-
-
 class PersonClassifier:
     """Tells people from things, in any pose and orientation. threads: see `load_network`."""
 
@@ -80,6 +57,7 @@ class PersonClassifier:
         self._clutter = load_network(FileSource(CLUTTER_PATH, dynamic=True), threads=threads)
         self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
         self._held = load_network(FileSource(HELD_PATH, dynamic=True), threads=threads)
+        self._probes = load_file(PROBES_PATH)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
         """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
@@ -94,14 +72,10 @@ class PersonClassifier:
         """Like a call, but returns the logits (h, w) of things that people can hold. What they wear is none."""
         return np.asarray(self._held(self._tokens(image, patches)[-1])[0][0, ..., 0])
 
-    def bust(self, crop: UInt8Array) -> Bust:
-        """Judge a square crop (n, n, 3) uint8 RGB of a head and its shoulders, see `square_of_bust`."""
-        tokens = self._tokens(crop, (BUST // PATCH) ** 2)[-1][0]
-        return Bust(*(bust_features(tokens) @ self._probe).tolist())
-
-    @cached_property
-    def _probe(self) -> Float32Array:
-        return load_file(BUST_PATH)["weights"]
+    def probe(self, name: Probe, crop: UInt8Array) -> list[float]:
+        """The logits of a linear probe for a square crop (n, n, 3) uint8 RGB."""
+        tokens = self._tokens(crop, PROBE_PATCHES**2)[-len(PROBE_TOKENS) :]
+        return [*map(float, features_of(name, tokens) @ self._probes[name])]
 
     def _tokens(self, image: UInt8Array, patches: int) -> tuple[Any, ...]:
         scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5
