@@ -82,7 +82,7 @@ def _headless(photo: Photo, radius: float, empty: Sequence[Photo], random: np.ra
     labels, kind, radius = photo.labels[::4, ::4], random.random(), radius * np.exp(random.normal(0, 0.4))
     points, radius = (labels == _HAND, radius / 2) if kind < 0.25 else (is_person(labels), radius)
     if not len(places := 4.0 * np.argwhere(points)) or kind > 0.8:
-        photo = empty[random.integers(len(empty))]
+        photo = empty[int(random.integers(len(empty)))]
         places, radius = random.uniform(0.2, 0.8, (1, 2)) * photo.labels.shape, random.uniform(8, 50)
     (y, x), angle = places[random.integers(len(places))].tolist(), random.normal(0, 0.5)
     if _share_of_head(photo, head := Head(x, y, radius, np.sin(angle), np.cos(angle), 0, 0, 0), 1) < 0.03:
@@ -128,7 +128,7 @@ def _forearms(photo: Photo, joints: np.ndarray, others: np.ndarray, random: np.r
 def view_of(place: Place, random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
     """A crop (98, 98, 3) that is misplaced, cut off and degraded as in a video, and its labels."""
     (centre, side, angle), errors, labels = place.square, random.normal(0, _ERRORS), np.array(place.labels, np.float32)
-    square = Square(centre + side * errors[:2], side * np.exp(errors[2]), angle + errors[3])
+    square = Square((centre + side * errors[:2]).astype(np.float32), side * np.exp(errors[2]), angle + errors[3])
     image = resize_image(square.crop(place.photo.images[0], 2 * _SIDE), (_SIDE, _SIDE))
     image = coarse(image, np.exp(random.uniform(0, 1.8))) if random.random() < 0.6 else image
     for turn in np.flatnonzero(random.random(4) < (0.6 if random.random() < 0.15 else 0.03)).tolist():
@@ -150,10 +150,10 @@ def fitted(samples: Iterable[tuple[np.ndarray, np.ndarray]], decays: Sequence[fl
             inputs @ weights, targets.nan_to_num(), is_known / is_known.sum(0), reduction="sum"
         )
         total = errors + (torch.tensor(decays) * weights[:-1] ** 2).sum()
-        total.backward()  # type: ignore[no-untyped-call]
+        total.backward()
         return total
 
-    optimiser.step(loss)  # type: ignore[no-untyped-call]
+    optimiser.step(loss)
     return weights.detach().numpy()
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import onnx
 import torch
-from safetensors.numpy import save_file
+from safetensors.numpy import save
 from torch import Tensor
 from torch.nn import functional
 from tqdm import tqdm
@@ -161,7 +161,7 @@ def main() -> None:
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
     photos = load_photos(arguments.data, "train")
     if arguments.only in (None, "probes"):
-        save_file(trained_probes(photos), PROBES_PATH)
+        PROBES_PATH.write_bytes(save(trained_probes(photos)))
     if arguments.only == "probes":
         return
     if arguments.only == "held":

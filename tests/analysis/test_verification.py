@@ -1,17 +1,31 @@
-"""DINOv2 turns heads round and doubts forearms, and no cover shrinks."""
+"""DINOv2 turns heads round and doubts forearms, and what it rejects stays covered."""
 
+from collections.abc import Sequence
 from dataclasses import replace
+from itertools import product
+from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import cv2
 import numpy as np
 import pytest
 
+from motionveil import Window
+from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.landmarks import Finder
-from motionveil.analysis.squares import square_of_forearm
+from motionveil.analysis.people import PeopleFinder
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.squares import square_of_bust, square_of_forearm
+from motionveil.analysis.tuning import Tuning
 from motionveil.analysis.verification import verified
-from motionveil.scene.keypoints import BODY, ELBOW, HANDS, VISIBLE, WRIST, Head
-from motionveil.scene.scene import FRINGE, Detection, whole
+from motionveil.networks.landmarks import LandmarkEstimator, Pose, Square
+from motionveil.rendering.selection import Selection, Where, _Choice
+from motionveil.scene.frames import SceneFrame, scene_frames
+from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, VISIBLE, WRIST, Head, reach_of
+from motionveil.scene.scene import Detection, Keyframe
+from motionveil.scene.storage import decoded, encoded
 
 from .test_persistence import walker
 from .test_votes import reaching
@@ -20,10 +34,30 @@ GRID = 200, 200
 FRONT, BACK, UNKNOWN, NOBODY = [6.0, 0, -3], [6.0, 0, 1], [6.0, 0, -0.9], [-4.0, 0, 3]
 
 
-def judged(person: Detection, bust: list[float] = UNKNOWN, forearm: float = 3) -> Detection:
-    estimator: Any = None
-    finder = Finder.of(np.zeros((*GRID, 3), np.uint8), estimator)
-    return verified([person], lambda name, _: bust if name == "bust" else [forearm], finder)[0]
+def hanging() -> np.ndarray:
+    keypoints = np.array(walker().keypoints)
+    keypoints[WRIST:HIP:2, 0] = 5
+    return keypoints
+
+
+def judged(
+    person: Detection, bust: list[float] = UNKNOWN, forearms: Sequence[float] = (3, 3), other: np.ndarray | None = None
+) -> Detection:
+    """forearms: the logits in turn. other: the keypoints that the pose network finds, but only in the mirror."""
+    image, logits = np.zeros((*GRID, 3), np.uint8), iter(forearms)
+    image[:, 0] = 255
+
+    def pose(seen: np.ndarray, square: Square) -> Pose:
+        joints = np.zeros((35, 4), np.float32)
+        if other is not None and seen[0, -1].any():
+            assert square.centre[0] == pytest.approx(GRID[1] - 1 - other[HIP : HIP + 2, 0].mean())
+            joints[11:33] = other[BODY][:, [0, 1, 3, 2]] * (-1, 1, 1, 1) + (GRID[1] - 1, 0, 0, 0)
+        return Pose(joints, 1, joints)
+
+    estimator: Any = SimpleNamespace(pose=pose)
+    return verified([person], lambda name, _: bust if name == "bust" else [next(logits)], Finder.of(image, estimator))[
+        0
+    ]
 
 
 def facing(ahead_z: float, eyes: float = 1, down: tuple[int, int] = (0, 1)) -> Detection:
@@ -55,27 +89,71 @@ def test_the_right_of_the_crop_is_upwards_for_somebody_who_lies_with_their_chin_
     assert head_of(judged(facing(-1, down=(1, 0)), [6, 2, -2])).ahead_y < -0.7
 
 
-def test_a_head_that_only_the_parts_show_gets_a_face_if_the_probe_is_sure() -> None:
+def faceless() -> Detection:
     cells = np.zeros((120, 60), np.uint8)
     cells[28:] = 8
-    person = Detection(40, 10, np.asarray(cv2.circle(cells, (30, 15), 15, 4, -1), np.uint8), 0.8)
-    assert judged(person, [2, 0, -3]).head is None
-    head = head_of(judged(person, FRONT))
-    assert (head.x, head.y, head.ahead_z, head.eyes) == pytest.approx((70, 25, -1, 1), abs=0.5)
+    return Detection(40, 10, np.asarray(cv2.circle(cells, (30, 15), 15, 4, -1), np.uint8), 0.8)
 
 
-def test_a_forearm_that_is_not_seen_is_covered_but_not_drawn() -> None:
-    assert np.array_equal(np.array(judged(reaching()).keypoints), np.array(reaching().keypoints))
-    person = judged(reaching(), forearm=-3)
-    assert np.array(person.keypoints)[WRIST, 2] < VISIBLE
-    assert person.within((190, 50, 191, 51)).item() == FRINGE
-    assert np.array_equal(person.silhouette_in(whole(GRID)), reaching().silhouette_in(whole(GRID)))
+def refined(people: Sequence[Detection], *, is_live: bool = False) -> list[SceneFrame]:
+    """The frames of a scene in which every second one is a keyframe."""
+    flows, unchanged = np.zeros((2, 20, 20, 2), np.float32), np.zeros(GRID, bool)
+    keyframes = (
+        Keyframe(2 * n, (0.2 * n - 0.1, 0.2 * n), flows if n else None, unchanged, (replace(each, track=1, number=1),))
+        for n, each in enumerate(people)
+    )
+    return [
+        *scene_frames(decoded(each.index, encoded(each)) for each in smoothed(keyframes, Tuning(), is_live=is_live))
+    ]
+
+
+def cover_of(frame: SceneFrame, parts: Sequence[str]) -> np.ndarray:
+    where = Where()
+    return Selection(where, labels=parts)._cells(frame, _Choice(where, {}), GRID)[0]
+
+
+@pytest.mark.parametrize(("bust", "eyes"), [([2, 0, 3], -1), (BACK, 1)])
+def test_a_head_that_only_the_parts_show_is_turned_if_the_probe_is_sure(bust: list[float], eyes: float) -> None:
+    person = judged(faceless(), bust)
+    assert person.head is None  # no rule may take it for a landmark
+    head, guess = (head_of(refined([each] * 7)[6].subjects[0].views[0]) for each in (person, faceless()))
+    assert head[:5] == guess[:5]
+    assert (head.eyes, head.ahead_z > 0) == (eyes, eyes > 0)
+
+
+@pytest.mark.parametrize("is_live", [False, True])
+@pytest.mark.parametrize("parts", [BODY_PARTS, ["hand"], ["arm"]])
+@pytest.mark.parametrize("other", [None, hanging()])
+def test_a_rejected_arm_is_not_drawn_but_stays_covered(parts: list[str], other: np.ndarray, *, is_live: bool) -> None:
+    faint = np.array(reaching().keypoints)
+    faint[WRIST, 2] = 0.1
+    people = [reaching()] * 3 + [replace(reaching(), keypoints=faint)] + [reaching()] * 3
+    checked = [judged(each, forearms=[-4, 3, 3, 3], other=other) for each in people]
+    for before, after in zip(refined(people, is_live=is_live), refined(checked, is_live=is_live), strict=True):
+        assert not (cover_of(before, parts) & ~cover_of(after, parts)).any()
+        x, _, confidence, _ = np.array(after.subjects[0].keypoints())[WRIST]
+        assert confidence < VISIBLE or x < 150 or after.time == pytest.approx(0.6, abs=0.15)
+
+
+def test_a_likelier_arm_from_the_mirror_replaces_an_unlikely_one() -> None:
+    assert judged(reaching(), other=hanging()).doubted is None
+    person = judged(reaching(), forearms=[-0.5, 3, 3], other=hanging())
+    assert np.allclose(np.array(person.keypoints)[BODY, :3], hanging()[BODY, :3], atol=0.01)
+    assert np.array_equal(np.array(person.doubted), np.array(reaching().keypoints))
+
+
+@pytest.mark.parametrize(("logit", "is_drawn"), [(1, False), (4, True)])
+def test_a_faint_arm_is_drawn_if_the_probe_is_sure(logit: float, *, is_drawn: bool) -> None:
+    keypoints = np.array(reaching().keypoints)
+    keypoints[WRIST, 2] = 0.3
+    person = judged(replace(reaching(), keypoints=keypoints), forearms=[logit, 3])
+    assert (np.array(person.keypoints)[WRIST, 2] >= VISIBLE) == is_drawn
 
 
 def test_fingers_confirm_a_forearm() -> None:
     keypoints = np.array(reaching().keypoints)
     keypoints[HANDS[0]] = 190, 50, 1, 0
-    wrists = np.array(judged(replace(reaching(), keypoints=keypoints), forearm=-3).keypoints)[WRIST : WRIST + 2, 2]
+    wrists = np.array(judged(replace(reaching(), keypoints=keypoints), forearms=[-3]).keypoints)[WRIST : WRIST + 2, 2]
     assert wrists[1] < VISIBLE < wrists[0]
 
 
@@ -86,3 +164,22 @@ def test_the_hand_points_up_in_the_crop_of_a_forearm() -> None:
     rows, columns = np.nonzero(square_of_forearm(joints[ELBOW], joints[WRIST], 40).crop(image, 98)[..., 0])
     assert np.ptp(columns) < 8
     assert 40 < rows.min() < 49 < 75 < rows.max()
+
+
+@pytest.mark.data
+def test_the_probes_tell_back_from_front_and_arms_from_walls(data_dir: Path) -> None:
+    with Window(4.3, 4.4).open(data_dir / "clips" / "pexels_gym.mp4") as video:
+        image = np.asarray(next(iter(video)).frames[0])
+    analyser = Analyser(PeopleFinder(), LandmarkEstimator())
+    assert analyser.people is not None
+    assert analyser.landmarks is not None
+    finder, probe = Finder.of(image, analyser.landmarks), analyser.people.classifier.probe
+    people = sorted((each for each in analyser.detect(image) if each.has_joints), key=lambda each: -each.cells.size)
+    away = sorted(probe("bust", finder.crop(square_of_bust(head_of(each)), 196))[2] for each in people)
+    assert away[-1] > -1.4 > away[-2]  # only the trainer has her back to the camera
+    logits = []
+    for joints, side in product((np.array(each.keypoints) for each in people[:2]), (0, 1)):
+        arm, reach = joints[[ELBOW + side, WRIST + side], :2], reach_of(joints)
+        squares = (square_of_forearm(each[0], each[1], reach) for each in (arm, np.add(arm, (0, 1.5 * reach))))
+        logits.append([probe("forearm", finder.crop(each, 196))[0] for each in squares])
+    assert np.median(logits, 0)[0] > 1 > -2 > np.median(logits, 0)[1]

@@ -1,4 +1,4 @@
-"""The stages of the analysis in their order: keyframes, detection, tracking, refinement."""
+"""The stages of the analysis in their order: keyframes, detection, verification, tracking, refinement."""
 
 from __future__ import annotations
 

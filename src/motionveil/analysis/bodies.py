@@ -16,7 +16,6 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
-from ..networks.landmarks import Square
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -36,10 +35,9 @@ from ..scene.scene import FRINGE, Detection, cropped, slices, united, whole
 from .close_ups import is_close_up
 from .heads import head_of_pose
 from .landmarks import Finder, body_of, is_same_hand, may_be_limb, with_more_hands, with_true_legs
-from .squares import angle_of, proposed_square
+from .squares import proposed_square, square_of_body
 
 GROWTH = 1.35  # factor by which the size of a body may differ from its usual one
-LIMB = 0.36  # the width of one, in upper arms
 _SURE, _SETTLED = 0.98, 0.25  # the least confidence of a pose, and its largest move at a second look, in upper arms
 _SIDE = 9.0  # of the square around a body, in upper arms
 _REACH = 8  # least length of an upper arm, in pixels
@@ -90,10 +88,10 @@ def followed(people: Sequence[Detection], traces: Iterable[Trace], finder: Finde
 
 def _settled(last: Float32Array, finder: Finder) -> tuple[Float32Array, Mask] | None:
     """The joints (35, 4) and the silhouette of a pose that the network finds again in the square that it proposes."""
-    hips, reach = last[HIP : HIP + 2, :2].mean(0), reach_of(last)
+    reach = reach_of(last)
     if last[HIP : HIP + 2, 2].min() < VISIBLE or reach * finder.scale < _REACH:  # it cannot follow close-ups
         return None
-    square, before = Square(hips, _SIDE * reach, angle_of(last[: SHOULDER + 2, :2].mean(0) - hips)), None
+    square, before = square_of_body(last, _SIDE), None
     for _ in range(3):
         joints, confidence, silhouette = finder.pose(square)
         body = body_of(joints)
@@ -142,13 +140,6 @@ def _parts(keypoints: Float32Array, head: Float32Array, grid: tuple[int, int]) -
         cv2.polylines(bones, [points[np.add(chain, side)]], False, 1 + BODY_PARTS.index(name))
     cv2.circle(bones, (round(head[0]), round(head[1])), round(1.2 * head[2]), 1 + BODY_PARTS.index("cheek"), cv2.FILLED)
     return imaging.nearest_values(bones)
-
-
-def with_covered_limb(person: Detection, joints: Float32Array, grid: tuple[int, int]) -> Detection:
-    """Somebody whose fringe includes a limb through joints (n, 2 or more), so that it needs no landmarks."""
-    line, width = np.rint(joints[:, :2]).astype(np.int32), int(LIMB * reach_of(np.array(person.keypoints))) + 3
-    cells = cv2.polylines(np.zeros(grid, np.uint8), [line], False, FRINGE, width)
-    return united(person, cropped(np.asarray(cells, np.uint8), whole(grid), 0) or person)
 
 
 def with_limbs(people: Sequence[Detection], grid: tuple[int, int]) -> list[Detection]:

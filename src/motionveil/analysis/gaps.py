@@ -88,7 +88,7 @@ def _with_missing(
                 gap = gap_at(keyframe.time, summaries.get(key), tuning)
                 share = abs(keyframe.time - now[0].time) / (gap[1].time - gap[0].time) if gap else 1.0
                 both = _between(now[1], assumed[key], min(share, 1.0)) if key in assumed else now[1]
-                assumed[key] = replace(both, is_assumed=True, colours=None, keypoints=None, head=None)
+                assumed[key] = replace(both, is_assumed=True, colours=None).with_landmarks_of(None)
         missing |= seen
         before = keyframe
         yield replace(keyframe, detections=(*found, *assumed.values()))

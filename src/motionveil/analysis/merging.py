@@ -92,4 +92,5 @@ def with_landmarks_in(person: Detection, host: Detection, mask: Mask) -> Detecti
 
     has_keypoints = host.keypoints is not None and are_inside(host.keypoints[host.keypoints[:, 2] >= VISIBLE])
     has_head = host.head is not None and are_inside(host.head[None])
-    return replace(person, keypoints=host.keypoints if has_keypoints else None, head=host.head if has_head else None)
+    keypoints, doubted = (host.keypoints, host.doubted) if has_keypoints else (None, None)
+    return replace(person, keypoints=keypoints, doubted=doubted, head=host.head if has_head else None)

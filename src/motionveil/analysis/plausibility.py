@@ -78,7 +78,7 @@ def without_joints(person: Detection) -> Detection:
     """Somebody with their hands alone, and with their head unless it came from the joints."""
     hands = np.array(person.keypoints)
     hands[BODY] = 0
-    person = replace(person, keypoints=hands if hands.any() else None)
+    person = replace(person, keypoints=hands if hands.any() else None, doubted=None)
     return person if has_face(person) else within_frame(with_outstanding_head(with_head(replace(person, head=None))))
 
 

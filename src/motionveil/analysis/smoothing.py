@@ -12,7 +12,7 @@ import numpy as np
 
 from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
-from ..scene.keypoints import BODY, HANDS, KEYPOINTS, VISIBLE, WRIST, Head, reach_of, size_of_hand, with_sides_of
+from ..scene.keypoints import BODY, HANDS, KEYPOINTS, VISIBLE, WRIST, Head, reach_of, size_of_hand, unit, with_sides_of
 from ..scene.motion import displacements, grown, is_small, moved
 from ..scene.scene import (
     FRINGE,
@@ -69,7 +69,8 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning)
-    return starmap(_with_vagueness, with_context(_with_jumps(voted(keyframes)), _VAGUE_SECONDS))
+    windows = with_context(_with_jumps(voted(keyframes)), _VAGUE_SECONDS)
+    return (_with_faces(_with_vagueness(each, near), near) for each, near in windows)
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
@@ -183,6 +184,21 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     return replace(keyframe, detections=tuple(detections))
 
 
+def _with_faces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """A head that only the parts show gets a face if its turn is mostly known. No other step may rely on that face."""
+
+    def turned(person: Detection) -> Detection:
+        if person.head is None or Head(*person.head).eyes >= 0:
+            return person
+        track = [(time, each.turn) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
+        turns = [np.exp(-abs(time) / INSTANT) * turn for time, turn in track if turn is not None]
+        if 3 * len(turns) <= len(track):
+            return person
+        return replace(person, head=np.array([*person.head[:5], *unit(np.sum(turns, 0)), 1, 0], np.float32))
+
+    return replace(keyframe, detections=tuple(map(turned, keyframe.detections)))
+
+
 def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:
     """The last detection before now and the first after; none unless there are both."""
     before, after = ([each for time, each in track if side * time > 0] for side in (-1, 1))
@@ -207,7 +223,7 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             steady[person.track] = Head(*head.tolist())
             track = [(time, each if time else replace(each, head=head)) for time, each in track]
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
-        detections.append(person if is_bare else _with_neighbours(person, track))
+        detections.append(person if is_bare else _with_doubted_arms(_with_neighbours(person, track), track))
     return replace(
         keyframe, detections=with_heads_apart([_with_own_head(each, steady, keyframe.grid) for each in detections])
     )
@@ -306,6 +322,16 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         is_bridged = all(time for time, _ in samples)
         head = head if not is_bridged or share_under(Head(*head.tolist()), person, range(1, FRINGE + 1)) > 0.4 else None
     return replace(person, keypoints=keypoints if keypoints.any() else None, head=head)
+
+
+def _with_doubted_arms(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
+    """Arms that are rejected just before or after would have vouched for faint ones now. So these are covered too."""
+    if not person.has_joints or all(each.doubted is None for _, each in track):
+        return person
+    _, found = min((each for each in track if each[1].has_joints), key=lambda each: abs(each[0]))
+    doubted = np.array(found.keypoints if found.doubted is None else found.doubted)
+    doubted[WRIST : WRIST + 2, 2] = 1
+    return replace(person, doubted=doubted)
 
 
 def _swing(known: Sequence[Sample], wrist: int, hand: slice) -> Float32Array:

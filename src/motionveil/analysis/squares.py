@@ -10,7 +10,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..networks.landmarks import Square
-from ..scene.keypoints import ELBOW, INDEX, PINKY, VISIBLE, WRIST, Head, reach_of, unit
+from ..scene.keypoints import ELBOW, HIP, INDEX, PINKY, VISIBLE, WRIST, Head, reach_of, unit
 from ..scene.scene import FRINGE, HEAD, Detection, has_values
 
 _TURNED = 0.2  # of the short side, from which parts tell reliably which way is up
@@ -41,6 +41,12 @@ def proposed_square(joints: Float32Array) -> Square:
     """The square in which the pose network would rather look, given `Pose.joints`."""
     hips, upwards = joints[33, :2], joints[34, :2] - joints[33, :2]
     return Square(hips, 2.5 * float(np.linalg.norm(upwards)) + 1, angle_of(upwards))
+
+
+def square_of_body(joints: Float32Array, side: float) -> Square:
+    """The square for the pose network around joints (22 or more, 4). side: in upper arms."""
+    hips = joints[HIP : HIP + 2, :2].mean(0)
+    return Square(hips, side * reach_of(joints), angle_of(joints[:ELBOW, :2].mean(0) - hips))
 
 
 def square_of_hand(hand: Float32Array, least: float) -> Square:

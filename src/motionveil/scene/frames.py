@@ -61,6 +61,14 @@ class Subject:
         lefts, tops, rights, bottoms = zip(*(view.box for view in self.views), strict=True)
         return min(lefts), min(tops), max(rights), max(bottoms)
 
+    def with_doubted(self) -> Iterator[Subject]:
+        """Yield itself, and a copy that is not drawn with the arms that were rejected, if there are any."""
+        yield self
+        if any(view.doubted is not None for view in self.views):
+            points = (view.keypoints if view.doubted is None else view.doubted for view in self.views)
+            views = [replace(view, keypoints=each, number=0) for view, each in zip(self.views, points, strict=True)]
+            yield replace(self, views=views)
+
     def silhouette(self, grid: tuple[int, int], parts: Collection[int]) -> Silhouette | None:
         """The shape of these parts, between its views; None if nothing is to be drawn."""
         box = grown(self.box, 2, grid)
@@ -219,8 +227,7 @@ def _aligned(subject: Subject) -> list[Subject]:
     step = step_between(one, two)
     # Landmarks are interpolated anyway.
     views = [
-        replace(each.shifted(*(factor * step)), keypoints=each.keypoints, head=each.head)
-        for each, factor in ((one, share), (two, share - 1))
+        each.shifted(*(factor * step)).with_landmarks_of(each) for each, factor in ((one, share), (two, share - 1))
     ]
     return [
         replace(subject, views=views, flows=() if is_small(one) else subject.flows),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -27,6 +27,7 @@ UNDRAWN, UNSEEN = 16, 32
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
 """The values of the cells of a head."""
 _GRID_SIDE = 360
+_LANDMARKS = "keypoints", "head", "doubted", "turn"
 
 Box = tuple[int, int, int, int]  # left, top, right and bottom; the last two are exclusive
 
@@ -57,6 +58,8 @@ class Detection:
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
         is_glimpse: Whether it is too brief or uncertain for a figure. Its parts are covered like those of anybody.
+        doubted: Like `keypoints`, with the arms that a second opinion has rejected. They are covered, but not drawn.
+        turn: (3,) float32, which way a head faces that only the parts show, if that opinion confirms it. See `Head`.
     """
 
     left: int
@@ -74,6 +77,8 @@ class Detection:
     vagueness: float = 0.0
     is_hand: bool = False
     is_glimpse: bool = False
+    doubted: Float32Array | None = field(default=None, repr=False)
+    turn: Float32Array | None = field(default=None, repr=False)
 
     @property
     def box(self) -> Box:
@@ -127,7 +132,12 @@ class Detection:
 
     def shifted(self, x: float, y: float) -> Detection:
         """A copy that is moved by whole cells, without landmarks."""
-        return replace(self, left=self.left + round(x), top=self.top + round(y), keypoints=None, head=None)
+        return replace(self, left=self.left + round(x), top=self.top + round(y)).with_landmarks_of(None)
+
+    def with_landmarks_of(self, other: Detection | None) -> Detection:
+        """A copy with the landmarks of another detection, or with none."""
+        landmarks: dict[str, Any] = {name: other and getattr(other, name) for name in _LANDMARKS}
+        return replace(self, **landmarks)
 
 
 @dataclass(frozen=True, eq=False)

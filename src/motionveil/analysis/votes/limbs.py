@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+import cv2
 import numpy as np
 
 from ... import imaging
@@ -23,8 +24,7 @@ from ...scene.keypoints import (
     reach_of,
     with_sides_of,
 )
-from ...scene.scene import Detection
-from ..bodies import LIMB, with_covered_limb
+from ...scene.scene import FRINGE, Detection, cropped, united, whole
 from .voters import Voter
 
 # A vote loses a factor of e for each of these, in upper arms. So a fast limb has only its own vote.
@@ -32,6 +32,7 @@ _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
 _CLEAR = 0.7  # its confidence then
+_WIDTH = 0.36  # of a limb, in upper arms
 # The joints that move together. The second of each is the one that matters most.
 _TRUNK = np.array([SHOULDER, SHOULDER + 1, HIP, HIP + 1])
 _LIMBS = [np.arange(start + side, stop, 2) for start, stop in ((ELBOW, HIP), (KNEE, BODY.stop)) for side in (0, 1)]
@@ -39,7 +40,7 @@ _LIMBS = [np.arange(start + side, stop, 2) for start, stop in ((ELBOW, HIP), (KN
 
 def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int, int]) -> Detection:
     """Somebody whose joints are at the mean of the votes around the densest one. Their old places join the fringe."""
-    own = np.array(person.keypoints)
+    own, former = np.array(person.keypoints), np.zeros(grid, np.uint8)
     keypoints, reach = own.copy(), reach_of(own)
     votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
     distances = imaging.distance_transform(~person.silhouette).clip(max=9_999)
@@ -57,10 +58,10 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
             keypoints[joints[1], 2] = np.interp(share, _SUPPORT, limits)
     for joints in _LIMBS:
         line = np.r_[joints[0] - 2, joints]
-        has_moved = abs(keypoints - own)[line, :2].max() > LIMB / 4 * reach
+        has_moved = abs(keypoints - own)[line, :2].max() > _WIDTH / 4 * reach
         if own[joints[1], 2] >= COVERED and (has_moved or keypoints[joints[1], 2] < own[joints[1], 2]):
-            person = with_covered_limb(person, own[line], grid)
-    return replace(person, keypoints=keypoints)
+            cv2.polylines(former, [np.rint(own[line, :2]).astype(np.int32)], False, FRINGE, int(_WIDTH * reach) + 3)
+    return united(replace(person, keypoints=keypoints), cropped(former, whole(grid), 0) or person)
 
 
 def _votes(person: Detection, voters: Sequence[Voter]) -> Iterator[Float32Array]:
