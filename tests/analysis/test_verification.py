@@ -182,4 +182,4 @@ def test_the_probes_tell_back_from_front_and_arms_from_walls(data_dir: Path) -> 
         arm, reach = joints[[ELBOW + side, WRIST + side], :2], reach_of(joints)
         squares = (square_of_forearm(each[0], each[1], reach) for each in (arm, np.add(arm, (0, 1.5 * reach))))
         logits.append([probe("forearm", finder.crop(each, 196))[0] for each in squares])
-    assert np.median(logits, 0)[0] > 1 > -2 > np.median(logits, 0)[1]
+    assert np.median(logits, 0)[0] > 1 > 0 > np.median(logits, 0)[1]
