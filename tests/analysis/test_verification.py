@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import product
+from itertools import islice, product
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -16,6 +16,7 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.people import PeopleFinder
+from motionveil.analysis.persistence import unblinking
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.squares import square_of_bust, square_of_forearm
 from motionveil.analysis.tuning import Tuning
@@ -27,7 +28,7 @@ from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, VISIBLE, WRIST, 
 from motionveil.scene.scene import Detection, Keyframe
 from motionveil.scene.storage import decoded, encoded
 
-from .test_persistence import walker
+from .test_persistence import keyframes_of, walker
 from .test_votes import reaching
 
 GRID = 200, 200
@@ -133,6 +134,15 @@ def test_a_rejected_arm_is_not_drawn_but_stays_covered(parts: list[str], other: 
         assert not (cover_of(before, parts) & ~cover_of(after, parts)).any()
         x, _, confidence, _ = np.array(after.subjects[0].keypoints())[WRIST]
         assert confidence < VISIBLE or x < 150 or after.time == pytest.approx(0.6, abs=0.15)
+
+
+def test_an_arm_that_is_rejected_for_a_moment_stays_where_it_was() -> None:
+    wrong = np.array(walker().keypoints)
+    wrong[WRIST:HIP:2, :2] = 40, 55
+    people = [walker()] * 3 + [judged(replace(walker(), keypoints=wrong), forearms=[-4, 3])] + [walker()] * 3
+    *_, (person,) = (each.detections for each in islice(unblinking(keyframes_of(people), Tuning()), 4))
+    assert np.allclose(np.array(person.keypoints)[WRIST, :2], np.array(walker().keypoints)[WRIST, :2])
+    assert np.array(person.keypoints)[WRIST, 2] >= VISIBLE
 
 
 def test_a_likelier_arm_from_the_mirror_replaces_an_unlikely_one() -> None:

@@ -267,6 +267,11 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     is_close_up = reach > _CLOSE_UP * rows and keypoints[HIP : HIP + 2, 1].min() > rows
     is_beyond = is_close_up & (points[:, ELBOW : ELBOW + 2, 1] > rows - _EDGE * reach)
     evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
+    for side in (side for side in (0, 1) if person.doubted is not None and not has_hands[index, side]):
+        # An arm that was rejected for a moment is between its places before and after.
+        if gap := _gap(track, index, (points[:, WRIST + side, 2] >= VISIBLE).tolist(), cost):
+            one, two = (points[each, side:HIP:2] - points[each, side] for each in gap[:2])
+            keypoints[side:HIP:2, [0, 1, 3]] = (keypoints[side] + one + gap[2] * (two - one))[:, [0, 1, 3]]
     for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
         seen = keypoints[joint, 2]
         keypoints[joint, 2] = max(seen, _CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
