@@ -107,3 +107,10 @@ def test_a_scene_with_masks_of_the_wrong_shape_is_damaged() -> None:
     assert keyframe.held is not None
     with pytest.raises(ValueError, match="reshape"):
         decoded(0, encoded(replace(keyframe, held=keyframe.held[:, 1:])))
+
+
+@pytest.mark.parametrize(("left", "is_worn"), [(107, True), (118, False)])
+def test_a_badge_on_a_chest_stays_covered_but_as_small_a_thing_beside_it_does_not(left: int, is_worn: bool) -> None:
+    frames = film(COUNT, (RED, lambda t: 100))
+    frames[:, 70:77, left : left + 7] = THING
+    assert (covered(frames, with_heads(frames))[1:, 73, left + 3] == is_worn).all()

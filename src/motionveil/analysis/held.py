@@ -24,6 +24,7 @@ _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, 
 _WHOLE = 0.75  # share of its last view that must be found again
 _RIM, _ALIKE = 0.15, 36  # share of its radius that may show its surroundings; and levels by which it may differ
 _SNAP = 0.3  # distance over which an outline follows edges, relative to the root of its area
+_BADGE, _ENCLOSED = 0.2, 0.75  # of what is worn: its size relative to its owner's, and their share of its surroundings
 _WITNESSES = 4  # frames of a stretch in which a thing must be sure
 _PATIENCE, _BLURRED = 0.3, 0.13  # seconds for which a lost thing is looked for, and for which a match is enough
 Look = Callable[[UInt8Array, Box, int], Float32Array]  # the logits of things in a window, seen with so many patches
@@ -70,9 +71,20 @@ def _is_near(thing: Detection, people: Iterable[Detection]) -> bool:
 
 def _with_things(keyframe: Keyframe, seen: Sequence[_Seen]) -> Keyframe:
     indices = range(keyframe.index + 1 - len(keyframe.times), keyframe.index + 1)
+    seen = [each for each in seen if each.frame.index in indices and not _is_worn(each.thing, keyframe.detections)]
     things = [[_outlined(each) for each in seen if each.frame.index == index] for index in indices]
     masks = np.stack([union(each, keyframe.grid) for each in things]) if any(things) else None
     return replace(keyframe, held=masks)
+
+
+def _is_worn(thing: Detection, people: Iterable[Detection]) -> bool:
+    """Whether a thing is small, and has somebody all around it. The network takes name badges for held things."""
+    size = float(np.sqrt(np.count_nonzero(thing.cells)))
+    (left, top, right, bottom), room = thing.box, round(size / 2) + 1
+    is_around = np.pad(thing.cells == 0, room, constant_values=True)
+    box = left - room, top - room, right + room, bottom + room
+    larger = (each for each in people if each.label == PERSON and size**2 < _BADGE**2 * each.silhouette.sum())
+    return any((each.within(box) > 0)[is_around].mean() > _ENCLOSED for each in larger)
 
 
 def _outlined(seen: _Seen) -> Detection:
