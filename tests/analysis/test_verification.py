@@ -28,7 +28,8 @@ from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, VISIBLE, WRIST, 
 from motionveil.scene.scene import Detection, Keyframe
 from motionveil.scene.storage import decoded, encoded
 
-from .test_persistence import keyframes_of, walker
+from .test_persistence import walker
+from .test_smoothing import keyframes_of
 from .test_votes import reaching
 
 GRID = 200, 200
