@@ -156,14 +156,13 @@ def calmed(people: list[Detection]) -> list[Detection]:
 @pytest.mark.parametrize(
     ("found", "kept"),
     [
-        ("bbbbbbbffbbbbbbb", "bbbbbbbbbbbbbbbb"),
         ("bbbbbbbbffffffff", "bbbbbbbbffffffff"),
         ("bbbbbbbFbbbbbbbb", "bbbbbbbfbbbbbbbb"),
         ("fffffff..fffffff", "ffffffffffffffff"),
         ("fff..........fff", "fff..........fff"),
     ],
 )
-def test_a_head_neither_turns_round_nor_vanishes_for_an_instant(found: str, kept: str) -> None:
+def test_a_head_does_not_vanish_for_an_instant(found: str, kept: str) -> None:
     """b: from behind. f: from the front. F: the face network confirms that."""
     views = {"b": (1, 1), "f": (-1, 1), "F": (-1, 0.5)}
     heads = {key: np.array(Head(70, 60, 12, 0, 1, 0, 0, *view), np.float32) for key, view in views.items()}

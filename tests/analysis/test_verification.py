@@ -63,32 +63,23 @@ def judged(
 
 
 def facing(ahead_z: float, eyes: float = 1, down: tuple[int, int] = (0, 1)) -> Detection:
-    keypoints = np.array(walker().keypoints)
-    keypoints[WRIST, 3] = 20 * ahead_z
-    return replace(
-        walker(), keypoints=keypoints, head=np.array(Head(70, 20, 10, *down, 0, 0, ahead_z, eyes), np.float32)
-    )
+    return replace(walker(), head=np.array(Head(70, 20, 10, *down, 0, 0, ahead_z, eyes), np.float32))
 
 
 def head_of(person: Detection) -> Head:
     return Head(*np.array(person.head).tolist())
 
 
-@pytest.mark.parametrize(("ahead_z", "bust"), [(-1, BACK), (1, FRONT)])
-def test_head_and_arms_turn_round_if_front_and_back_were_confused(ahead_z: float, bust: list[float]) -> None:
-    person = judged(facing(ahead_z), bust)
-    assert head_of(person).ahead_z == pytest.approx(-ahead_z)
-    assert np.array(person.keypoints)[WRIST, 3] == -20 * ahead_z
-    assert np.array_equal(np.array(person.keypoints)[BODY, :3], np.array(walker().keypoints)[BODY, :3])
-
-
-@pytest.mark.parametrize(("eyes", "bust"), [(1, UNKNOWN), (1, NOBODY), (0.9, BACK)])
-def test_a_head_keeps_its_turn_if_the_crop_tells_nothing_or_its_face_was_found(eyes: float, bust: list[float]) -> None:
-    assert np.allclose(head_of(judged(facing(-1, eyes), bust)), head_of(facing(-1, eyes)))
+@pytest.mark.parametrize(
+    ("eyes", "bust", "away"), [(1, BACK, 1), (1, FRONT, -1), (1, UNKNOWN, 0), (1, NOBODY, None), (0.9, BACK, None)]
+)
+def test_the_probe_tells_the_turn_of_heads_without_a_face(eyes: float, bust: list[float], away: int | None) -> None:
+    turn = judged(facing(-1, eyes), bust).turn
+    assert (None if turn is None else round(turn[2])) == away
 
 
 def test_the_right_of_the_crop_is_upwards_for_somebody_who_lies_with_their_chin_to_the_right() -> None:
-    assert head_of(judged(facing(-1, down=(1, 0)), [6, 2, -2])).ahead_y < -0.7
+    assert np.array(judged(facing(-1, down=(1, 0)), [6, 2, -2]).turn)[1] < -0.7
 
 
 def faceless() -> Detection:

@@ -13,8 +13,13 @@ class _HasTime(Protocol):
 Timed = TypeVar("Timed", bound=_HasTime)
 
 
-def with_context(keyframes: Iterable[Timed], seconds: float) -> Iterator[tuple[Timed, list[Timed]]]:
-    """Yield each keyframe with all that are within this time of it, up to 50 on each side."""
+def with_context(
+    keyframes: Iterable[Timed], seconds: float, *, waits: bool = True
+) -> Iterator[tuple[Timed, list[Timed]]]:
+    """Yield each keyframe with all that are within this time of it, up to 50 on each side.
+
+    waits: whether later ones are included. If not, each keyframe is yielded at once.
+    """
     window, done = deque[Timed](), 0
 
     def around(keyframe: Timed) -> tuple[Timed, list[Timed]]:
@@ -22,10 +27,13 @@ def with_context(keyframes: Iterable[Timed], seconds: float) -> Iterator[tuple[T
 
     for keyframe in keyframes:
         window.append(keyframe)
-        while keyframe.time - window[done].time > seconds or len(window) - done > 50:
+        while done < len(window) and (
+            not waits or keyframe.time - window[done].time > seconds or len(window) - done > 50
+        ):
             yield around(window[done])
             done += 1
-            while done and not (0 <= window[done].time - window[0].time <= seconds and done <= 50):
+            following = window[min(done, len(window) - 1)].time
+            while done and not (0 <= following - window[0].time <= seconds and done <= 50):
                 window.popleft()
                 done -= 1
     yield from map(around, [*window][done:])

@@ -54,8 +54,6 @@ _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and
 _CLEAR = 0.7  # least confidence of a limb that persists
 _CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
-_FACE = 3.0  # weight of the face network against the pose network, on which way a head is turned
-_PROFILE = 0.3  # `Head.ahead_z` up to which a head is seen from the side
 _LEGS = 0.3  # least share of legs in a pair of legs
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
 _LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
@@ -94,9 +92,9 @@ def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
 
 
 def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
-    """Yield keyframes in which no limb or head vanishes or turns round for an instant. It follows smoothing."""
-    keyframes = _decided(_weighed(keyframes, _for_front, tuning), _bridged, tuning)
-    return _decided(_weighed(keyframes, _for_front, tuning), _unblinking, tuning)
+    """Yield keyframes in which no limb or head vanishes or twitches for an instant. It follows smoothing."""
+    keyframes = _decided(_weighed(keyframes, None, tuning), _bridged, tuning)
+    return _decided(_weighed(keyframes, None, tuning), _unblinking, tuning)
 
 
 def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
@@ -113,7 +111,7 @@ def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
     return total > 0
 
 
-def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> Iterator[_Weighed]:
+def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh | None, tuning: Tuning) -> Iterator[_Weighed]:
     witnesses, time = dict[int, _Witness](), -np.inf
     for keyframe in keyframes:
         seconds = min(max(keyframe.time - time, 1e-3), tuning.keyframe_seconds)
@@ -127,7 +125,7 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh, tuning: Tuning) -> It
                 now = _Witness(
                     time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last), others, *way
                 )
-                witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe))
+                witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe)) if weigh else now
         yield _Weighed(time, keyframe, witnesses)
 
 
@@ -228,7 +226,7 @@ def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection
     person = track[index].person
     head = None if person.head is None else _with_lasting_face(track, index, cost)
     if head is not None and not has_face(person):
-        head = _without_leap(_without_twitch(_with_lasting_turn(head, track, index, cost), track, index), track, index)
+        head = _without_leap(_without_twitch(head, track, index), track, index)
     if head is not None and not (has_face(person) and head.radius > FACE_SIZE):
         head = head._replace(radius=_lasting_radius(track, index))
     return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
@@ -309,16 +307,6 @@ def _with_lasting_face(track: Sequence[_Witness], index: int, cost: float) -> He
     return Head(*head[:5], *_head_of(track[gap[0]])[5:8]) if gap else head
 
 
-def _with_lasting_turn(head: Head, track: Sequence[_Witness], index: int, cost: float) -> Head:
-    """Nobody turns their head round for an instant. The pose network confuses front and back."""
-    front = 1 if holds([each.evidence * each.seconds for each in track], index, 2 * cost) else -1
-    agreeing = [each for each in track if front * each.evidence > 0]
-    if front * head.ahead_z <= _PROFILE or not agreeing:
-        return head
-    other = _head_of(min(agreeing, key=lambda each: abs(each.time - track[index].time)))
-    return head._replace(ahead_x=other.ahead_x, ahead_y=other.ahead_y, ahead_z=other.ahead_z)
-
-
 def _without_twitch(head: Head, track: Sequence[_Witness], index: int) -> Head:
     """A head that is tilted and turned alike just before and after is not far from that in between."""
     near = [(each.time - track[index].time, _head_of(each)) for each in track if each.person.head is not None]
@@ -347,10 +335,6 @@ def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head:
         if not np.hypot(*(one - two)) < _LEAP < min(np.hypot(*(now - one)), np.hypot(*(now - two))):
             return head
     return Head._make([*places[::2].mean(0).tolist(), *head[2:]])
-
-
-def _for_front(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:
-    return 0.0 if now.person.head is None else -_head_of(now).ahead_z * (_FACE if has_face(now.person) else 1)
 
 
 def _is_flipped(track: Sequence[_Witness], index: int) -> bool:

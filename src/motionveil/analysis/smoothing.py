@@ -32,6 +32,7 @@ from .context import with_context
 from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
+from .turns import turned
 from .votes import voted
 
 _HAND_AREA = 4.0  # of a hand with its forearm, at most, in squares of the length of its palm
@@ -61,7 +62,7 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
 
 def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
     seconds = _REACH * tuning.keyframe_seconds
-    keyframes = plausible(keyframes)
+    keyframes = turned(plausible(keyframes), tuning, is_live=is_live)
     if is_live:  # the other steps would take ten more seconds
         windows = with_context(keyframes, seconds)
         return (_without_flashes(_with_open_eyes(_smoothed(each, near), near), near) for each, near in windows)
@@ -187,7 +188,7 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
 def _with_faces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     """A head that only the parts show gets a face if its turn is mostly known. No other step may rely on that face."""
 
-    def turned(person: Detection) -> Detection:
+    def with_face(person: Detection) -> Detection:
         if person.head is None or Head(*person.head).eyes >= 0:
             return person
         track = [(time, each.turn) for time, each in _track_of(person, keyframe.time, near) if not each.is_assumed]
@@ -196,7 +197,7 @@ def _with_faces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             return person
         return replace(person, head=np.array([*person.head[:5], *unit(np.sum(turns, 0)), 1, 0], np.float32))
 
-    return replace(keyframe, detections=tuple(map(turned, keyframe.detections)))
+    return replace(keyframe, detections=tuple(map(with_face, keyframe.detections)))
 
 
 def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:

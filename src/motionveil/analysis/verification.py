@@ -14,7 +14,7 @@ import numpy as np
 from .._core.types import Float32Array, UInt8Array
 from ..networks.landmarks import Square
 from ..networks.probes import Probe
-from ..scene.keypoints import BODY, ELBOW, FAINT, HANDS, HIP, VISIBLE, WRIST, Head, reach_of, unit
+from ..scene.keypoints import ELBOW, FAINT, HANDS, HIP, VISIBLE, WRIST, Head, reach_of, unit
 from ..scene.scene import PERSON, Detection
 from .heads import with_head
 from .landmarks import Finder, body_of
@@ -25,8 +25,6 @@ _MOST = 12  # people in a frame who are judged, the largest first
 _CROP, _RADIUS, _REACH = 196, 3.5, 14  # in pixels: the side of a crop, and the least head and upper arm that get one
 _SEEN, _SURE = 1.0, 3.5  # logits of a head from which its turn counts, and from which it needs no landmarks
 _PRIOR = -0.9  # the logit of being turned away, for a crop that tells nothing
-_WEIGHT = 2.5  # of DINOv2 against landmarks on the turn of a head, when it is sure
-_PROFILE = 0.3  # `Head.ahead_z` up to which a head is seen from the side
 _DOUBT = -2.8, -1.0  # logits between which a forearm comes to be believed
 _BETTER, _MISSED = 1.0, 2.5  # logits from which one replaces an unlikely one, and overrules a low confidence
 _HINT, _FOUND = 0.15, 0.75  # the least of those confidences, and what it then becomes
@@ -51,7 +49,7 @@ def verified(
 
 
 def _with_bust(person: Detection, look: _Look, finder: Finder) -> Detection:
-    """Somebody whose head is turned as DINOv2 sees it. Of one that only the parts show, just the turn is kept."""
+    """Somebody with the turn of their head as DINOv2 sees it, unless the face network knows better."""
     guess = None if has_face(person) else with_outstanding_head(with_head(person)).head
     if guess is None or (head := Head(*guess.tolist())).radius * finder.scale < _RADIUS:
         return person
@@ -61,14 +59,7 @@ def _with_bust(person: Detection, look: _Look, finder: Finder) -> Detection:
     # The less certain DINOv2 is, the shorter its vector.
     across, rightwards = np.tanh(right), unit(np.array([head.down_y, -head.down_x]))
     seen = np.r_[across * rightwards, np.tanh((away - _PRIOR) / 1.5) * np.sqrt(1 - across**2)]
-    if person.head is None:
-        return replace(person, turn=seen.astype(np.float32))
-    ahead = unit(_WEIGHT * seen + head[5:8])
-    is_reversed = head.ahead_z * ahead[2] < 0 and min(abs(head.ahead_z), abs(ahead[2])) > _PROFILE
-    if is_reversed and person.keypoints is not None:
-        person = replace(person, keypoints=(keypoints := person.keypoints.copy()))
-        keypoints[BODY, 3] *= -1  # front and back of the body were confused too
-    return replace(person, head=np.array([*head[:5], *ahead, *head[8:]], np.float32))
+    return replace(person, turn=seen.astype(np.float32))
 
 
 def _with_arms(person: Detection, others: Sequence[Detection], look: _Look, finder: Finder) -> Detection:

@@ -59,7 +59,7 @@ class Detection:
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
         is_glimpse: Whether it is too brief or uncertain for a figure. Its parts are covered like those of anybody.
         doubted: Like `keypoints`, with the arms that a second opinion has rejected. They are covered, but not drawn.
-        turn: (3,) float32, which way a head faces that only the parts show, if that opinion confirms it. See `Head`.
+        turn: (3,) float32, which way the head faces in that opinion; the shorter, the less certain. See `Head`.
     """
 
     left: int
