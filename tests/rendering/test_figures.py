@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 
 import cv2
@@ -17,7 +18,7 @@ from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
-from motionveil.scene.keypoints import HANDS, KEYPOINTS, Head
+from motionveil.scene.keypoints import ELBOW, HANDS, HIP, KEYPOINTS, KNEE, SHAPED, VISIBLE, Head
 
 from ..analysis.test_persistence import walker
 
@@ -146,3 +147,19 @@ def test_a_real_blink_closes_the_eyes(cases_dir: Path) -> None:
 def test_each_face_in_a_video_call_gets_a_head(cases_dir: Path) -> None:
     with analyse(cases_dir / "31_call_grid.mp4", window=Window(end=0.03)) as scene:
         assert sum(each.head is not None and each.number > 0 for each in next(scene.keyframes()).detections) == 8
+
+
+def test_fingers_open_gradually_out_of_a_mitten() -> None:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[:ELBOW, :3], keypoints[HIP:KNEE, :3] = [(40, 40, 1), (140, 40, 1)], [(50, 190, 1), (130, 190, 1)]
+    keypoints[ELBOW:HIP:2, :3] = [(40, 110, 1), (90, 110, 1), (115, 114, 1), (115, 106, 1), (105, 100, 1)]
+    keypoints[ELBOW + 1, :2] = 140, 110
+    spread = np.r_[0, np.outer(np.exp(0.45j * np.arange(-3, 2)), (25, 36, 46, 55)).ravel()] + 90 + 110j
+    skins = []
+    for confidence in (0, *np.linspace(VISIBLE, SHAPED, 5), 1):
+        keypoints[HANDS[0], :3] = np.column_stack([spread.real, spread.imag, np.full(21, confidence)])
+        picture = block("torso", keypoints).astype(int)
+        skins.append(picture[..., 0] > picture[..., 2] + 30)
+    steps = [(one != two).sum() for one, two in pairwise(skins)]
+    assert 0 < steps[0] < 0.3 * (skins[0] != skins[-1]).sum()
+    assert steps[-1] == 0

@@ -29,6 +29,7 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .context import with_context
+from .fingers import with_lasting_fingers
 from .persistence import persistent, unblinking
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
@@ -71,7 +72,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning)
     windows = with_context(_with_jumps(voted(keyframes)), _VAGUE_SECONDS)
-    return (_with_faces(_with_vagueness(each, near), near) for each, near in windows)
+    return (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

@@ -25,6 +25,7 @@ from ..scene.keypoints import (
     KEYPOINTS,
     KNEE,
     PINKY,
+    SHAPED,
     SHOULDER,
     THUMB,
     TOE,
@@ -36,6 +37,7 @@ from ..scene.keypoints import (
 )
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
 from .cloth import Cloth, Waist
+from .hands import Mitten, guessed_forearm, in_sleeve, merging, points_of, strokes_of
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
 from .trousers import add_trousers, part_legs
@@ -74,7 +76,7 @@ class _Side(NamedTuple):
 
     Attributes:
         arm: Shoulder, elbow, wrist and knuckles.
-        thumb: Its tip.
+        mitten: What is drawn if there is no hand.
         opacity: Of the arm; 0 if it was not seen.
         hand: Its keypoints (21, 4); None if it was not seen.
         leg: Hip, knee, ankle, heel and toe.
@@ -84,7 +86,7 @@ class _Side(NamedTuple):
     """
 
     arm: list[complex]
-    thumb: complex
+    mitten: Mitten
     opacity: float
     hand: Float32Array | None
     leg: list[complex]
@@ -129,13 +131,13 @@ def layers_of(
         _, elbow, wrist, _ = side.arm
         forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
         if side.hand is not None:
-            forearm = forearm if side.opacity else _forearm(side.hand, person)
-            layer = limbs(_hand(side.hand, forearm), SKIN, scale, (48, 192))
+            forearm = forearm if side.opacity else guessed_forearm(side.hand, person)
+            layer = limbs(strokes_of(side.hand, forearm), SKIN, scale, (48, 192))
             if not side.opacity:
-                layer = _merging(layer if _is_bare(person) else _in_sleeve(layer, forearm, outfit.top), side.hand)
-            yield _under_sleeve(layer, side, reach) if side.opacity else layer
+                layer = merging(layer if _is_bare(person) else in_sleeve(layer, forearm, outfit.top), side.hand)
+            yield behind(_under_sleeve(layer, side, reach), body, side.hidden) if side.opacity else layer
         elif side.opacity:
-            layer = limbs([[forearm, *_mitten(side, pose)]], SKIN, scale, (24, 72))
+            layer = limbs([[forearm, *side.mitten.strokes()]], SKIN, scale, (24, 72))
             yield behind(_under_sleeve(layer, side, reach), body, side.hidden)._replace(opacity=side.opacity)
 
 
@@ -175,56 +177,32 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
     return Head(float(x), float(rows[0] + person.box[1] - 0.03 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
 
 
-def _points(keypoints: Float32Array) -> list[complex]:
-    return [complex(x, y) for x, y in keypoints[:, :2].tolist()]
-
-
 def _side(keypoints: Float32Array, side: int) -> _Side:
-    at, seen, hand = _points(keypoints[BODY][side::2]), keypoints[BODY][side::2, 2].tolist(), keypoints[HANDS[side]]
-    has_hand = bool(hand[0, 2] >= VISIBLE)
+    at, seen, hand = points_of(keypoints[BODY][side::2]), keypoints[BODY][side::2, 2].tolist(), keypoints[HANDS[side]]
+    has_hand, reach = bool(hand[0, 2] >= VISIBLE), reach_of(keypoints)
+    knuckles, shaped = (at[PINKY // 2] + at[INDEX // 2]) / 2, float(has_hand)
+    mitten = Mitten.of(at[ELBOW // 2], at[WRIST // 2], knuckles, at[THUMB // 2], reach)
+    if has_hand and seen[WRIST // 2] >= VISIBLE and hand[0, 2] < SHAPED:
+        hand = mitten.opened(hand, shaped := float(np.interp(hand[0, 2], (VISIBLE, SHAPED), (0, 1))))
     wrist, joints = complex(*hand[0, :2]) if has_hand else at[WRIST // 2], (HIP, KNEE, ANKLE, HEEL, TOE)
-    arm = [at[SHOULDER // 2], at[ELBOW // 2], wrist, (at[PINKY // 2] + at[INDEX // 2]) / 2]
+    arm = [at[SHOULDER // 2], at[ELBOW // 2], wrist, knuckles]
     # Arms fade, so that none appears at once.
     opacity = float(any(seen)) if has_hand else min(max(4 * (seen[WRIST // 2] - VISIBLE + 0.1), 0.0), 1.0)
-    opacity *= abs(wrist - arm[0]) < _SPAN * (reach := reach_of(keypoints))  # or else the hand is somebody else's
+    opacity *= abs(wrist - arm[0]) < _SPAN * reach  # or else the hand is somebody else's
     # Hands are found more reliably than elbows. If a forearm is too long, the elbow gives way.
     arm[1] += ((arm[0] + wrist) / 2 - arm[1]) * min(max(abs(wrist - arm[1]) / reach - _FOREARM, 0.0), 1.0)
     count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
-    depth = 0 if has_hand else (keypoints[WRIST + side, 3] - keypoints[SHOULDER:ELBOW, 3].mean()) / reach
-    leg, hidden = [at[each // 2] for each in joints], float(np.interp(depth, _BEHIND, (0, 1)))
+    depth = (keypoints[WRIST + side, 3] - keypoints[SHOULDER:ELBOW, 3].mean()) / reach
+    leg, hidden = [at[each // 2] for each in joints], (1 - shaped) * float(np.interp(depth, _BEHIND, (0, 1)))
     sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
-    return _Side(arm, at[THUMB // 2], opacity, hand if has_hand else None, leg, count, hidden, sleeve)
-
-
-def _mitten(side: _Side, pose: _Pose) -> list[Stroke]:
-    """A hand whose fingers are unknown. The joints end at the knuckles, so that it would look like a stump."""
-    _, elbow, wrist, knuckles = side.arm
-    along = knuckles - wrist + 0.1 * (wrist - elbow)
-    along = direction(along) * min(max(abs(along), 0.22 * pose.reach), 0.36 * pose.reach)
-    across = min(max(2 * ((side.thumb - knuckles) / (along or 1)).imag, -0.55), 0.55)
-    return [
-        pose.stroke([wrist, wrist + 0.65 * along, wrist + 1.15 * along], (0.095, 0.13, 0.095)),
-        pose.stroke([wrist + 0.2 * along, wrist + complex(0.7, across) * along], (0.08, 0.045)),
-    ]
-
-
-def _forearm(hand: Float32Array, person: Silhouette) -> Stroke:
-    """The part of a forearm in line with a hand, as far as the silhouette or the picture goes."""
-    size, wrist = size_of_hand(hand), complex(*hand[0, :2])
-    end, step = wrist, 0.1 * size * direction(wrist - complex(*hand[9, :2]))
-    for _ in range(14):
-        column, row = int(end.real) - person.box[0], int(end.imag) - person.box[1]
-        is_in_box = 0 <= row < person.shares.shape[0] and 0 <= column < person.shares.shape[1]
-        is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
-        end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
-    return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
+    return _Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve)
 
 
 def _under_sleeve(layer: Layer, side: _Side, reach: float) -> Layer:
     """A straight arm comes out of its sleeve. With a round end on top of that, the forearm would look detached."""
     shoulder, elbow, wrist, _ = side.arm
     along, (x, y) = direction(elbow - shoulder), layer.window.offsets(elbow)
-    ends = [wrist] if side.hand is None else _points(side.hand)
+    ends = [wrist] if side.hand is None else points_of(side.hand)
     if (straightness := min(((each - elbow) / along).real for each in ends) / reach) < 0.2:
         return layer
     hem = np.interp(straightness, (0.2, 0.6), (-0.2, 0.05)) * reach
@@ -232,46 +210,9 @@ def _under_sleeve(layer: Layer, side: _Side, reach: float) -> Layer:
     return layer._replace(fading=(0.5 + beyond / 1.5).clip(0, 1).astype(np.float32))
 
 
-def _merging(layer: Layer, hand: Float32Array) -> Layer:
-    """A hand whose forearm fades into the body behind it. Its direction is a guess, and it would end in a stump."""
-    wrist, size = complex(*hand[0, :2]), size_of_hand(hand)
-    back, (x, y) = direction(wrist - complex(*hand[9, :2])), layer.window.offsets(wrist)
-    start = max(((each - wrist) / back).real for each in _points(hand))
-    beyond = (x * back.real + y * back.imag - start) / size
-    return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
-
-
-def _in_sleeve(layer: Layer, forearm: Stroke, top: Colour) -> Layer:
-    """A hand whose forearm has the colour of the top. Bare, and without an upper arm, it would look severed."""
-    (end, wrist), radius = forearm.points, forearm.radii[0]
-    back, sleeve = radius * direction(end - wrist), np.zeros(layer.window.shape, np.uint8)
-    layer.window.fill(
-        sleeve, np.array([wrist, wrist, end, end]) + back * np.array([0.8 + 2j, 0.8 - 2j, 2 - 2j, 2 + 2j]), 1
-    )
-    dyed = cv2.multiply(layer.pixels, (*np.divide(top, SKIN).tolist(), 1))
-    return layer._replace(pixels=cv2.copyTo(dyed, sleeve, layer.pixels)) if abs(end - wrist) > radius else layer
-
-
 def _is_bare(person: Silhouette) -> bool:
     """Whether much of a silhouette is hand. Lesser patches come and go."""
     return bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
-
-
-def _hand(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
-    """The palm with its forearm, and each finger, from back to front."""
-    at, size, depths = _points(hand), size_of_hand(hand), hand[:, 3].tolist()
-    width = min(0.134 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
-    for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
-        at[tip] += 0.17 * (at[tip] - at[tip - 1])
-    palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
-    palm.append(Stroke([at[0], at[1], at[2], (at[2] + at[5]) / 2], [1.9 * width, 1.8 * width, 1.3 * width, width]))
-    palm.append(Stroke([at[1], at[5], at[17]], [1.8 * width, 1.3 * width, 1.2 * width]))
-    groups = [(depths[9] + width, [forearm, *palm])]
-    for finger in FINGERS:
-        joints = finger[1 + (finger[1] == 1) :]
-        radii = [width * each for each in (1.2, 1.05, 0.95, 0.85)[: len(joints)]]
-        groups.append(((depths[finger[2]] + depths[finger[3]]) / 2, [Stroke([at[each] for each in joints], radii)]))
-    return [group for _, group in sorted(groups, key=lambda each: -each[0])]
 
 
 def _body(
@@ -347,9 +288,9 @@ def _around_fingers(hands: Sequence[Float32Array], shape: UInt8Array, window: Wi
     mask = np.zeros_like(shape)
     for hand in hands:
         room = 0.55 * size_of_hand(hand)
-        near = window.mask(Stroke(_points(hand[[*each]]), [0.8 * room] * 5) for each in FINGERS)
+        near = window.mask(Stroke(points_of(hand[[*each]]), [0.8 * room] * 5) for each in FINGERS)
         arms = distance_transform((shape > 127) & (near == 0)) > 0.15 * room * window.scale
-        fingers = window.mask(Stroke(_points(hand[[*each[1:]]]), [room] * 4) for each in FINGERS)
+        fingers = window.mask(Stroke(points_of(hand[[*each[1:]]]), [room] * 4) for each in FINGERS)
         mask |= fingers * (distance_transform(~arms) > 1.3 * room * window.scale)
     return mask
 

@@ -21,6 +21,7 @@ from .keypoints import (
     INDEX,
     KNEE,
     PINKY,
+    SHAPED,
     VISIBLE,
     WRIST,
     Head,
@@ -105,7 +106,7 @@ class Subject:
                 wrist, knuckles = points[WRIST + side], points[[INDEX + side, PINKY + side]].mean(0)
                 if hand[0, 2] >= COVERED:
                     mark(hand[0], hand[9], size_of_hand(hand) / 2, _HAND)
-                elif wrist[2] >= COVERED:
+                if wrist[2] >= COVERED and hand[0, 2] < (1 + SHAPED) / 2:  # the fingers may be from another time
                     mark(wrist, wrist + 1.8 * (knuckles - wrist), 0.28 * reach_of(points), _HAND)
         if _LEG in parts and (points := self.keypoints()) is not None:
             for hip, knee, ankle, _, toe in (points[HIP + side : BODY.stop : 2] for side in (0, 1)):

@@ -22,9 +22,11 @@ FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15,
 """Chains of the landmarks of a hand, from its base to each fingertip."""
 VISIBLE = 0.5
 """The confidence from which a keypoint counts as seen."""
+SHAPED = 0.9
+"""The confidence from which fingers are drawn as they are. Towards `VISIBLE`, they close into a plain hand."""
 FAINT = 0.375
-COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 """The confidence of a limb that may be there. It is covered, but not drawn."""
+COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 
 
 class Head(NamedTuple):

@@ -1,0 +1,93 @@
+"""A hand keeps its shape for a moment. The hand network finds small or fast hands only now and then."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from .._core.types import Float32Array
+from ..scene.keypoints import (
+    ELBOW,
+    HANDS,
+    INDEX,
+    PINKY,
+    SHAPED,
+    VISIBLE,
+    WRIST,
+    reach_of,
+    with_sides_of,
+)
+from ..scene.scene import Detection, Keyframe
+
+_SECONDS = 0.25  # in which a sighting loses a factor of e
+_SPAN = 0.2  # longest time for which it stands
+_GAIN = 1.6  # certainty at the end of a long run of sightings; from 1, a hand has its full shape
+_ASTRAY = 0.4  # upper arms between a hand and a wrist, from which they do not move together
+
+
+class _Sighting(NamedTuple):
+    """Somebody's keypoints (64, 4) at a time in seconds from now."""
+
+    time: float
+    weight: float
+    keypoints: Float32Array
+
+
+def with_lasting_fingers(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """Give a wrist the hand that it has just before and after. Its confidence falls as sightings get rarer."""
+    index = near.index(keyframe)
+    people = (_with_fingers(each, near, index) if each.has_joints else each for each in keyframe.detections)
+    return replace(keyframe, detections=tuple(people))
+
+
+def _with_fingers(person: Detection, near: Sequence[Keyframe], index: int) -> Detection:
+    own = np.array(person.keypoints)
+    track = [*_sightings(person, near, index, -1)][::-1] + [*_sightings(person, near, index, 1)][1:]
+    for side, group in enumerate(HANDS):
+        seen = [each for each in track if each.keypoints[group.start, 2] >= VISIBLE]
+        certainty = min(1.0, _GAIN * sum(each.weight for each in seen))
+        hand = own[group] if own[group].any() else _between(seen, own, side)
+        if hand is not None and _fits(hand, own, side) and (certainty < 1 or not own[group].any()):
+            own[group] = hand
+            own[group, 2] = VISIBLE + certainty * (SHAPED - VISIBLE)
+    return replace(person, keypoints=own)
+
+
+def _sightings(person: Detection, near: Sequence[Keyframe], index: int, way: int) -> Iterator[_Sighting]:
+    """Yield somebody's joints from an index on, forwards (way 1) or backwards (-1), with left and right as they are."""
+    last = np.array(person.keypoints)
+    for other in range(index, len(near) if way > 0 else -1, way):
+        found = (each for each in near[other].detections if each.track == person.track and each.has_joints)
+        if (same := next(found, None)) is not None:
+            last, time = with_sides_of(np.array(same.keypoints), last), near[other].time - near[index].time
+            seconds = min(near[other].time - near[other - 1].time, _SPAN) if other else _SPAN
+            yield _Sighting(time, float(seconds / _SECONDS * np.exp(-abs(time) / _SECONDS)), last)
+
+
+def _between(seen: Sequence[_Sighting], now: Float32Array, side: int) -> Float32Array | None:
+    """The mean of the last hand (21, 4) before and the first after, each at the wrist of keypoints (64, 4)."""
+    fitting = (each for each in seen if _fits(each.keypoints[HANDS[side]], each.keypoints, side))
+    hands = [(each.time, hand) for each in fitting if _fits(hand := _carried(each.keypoints, now, side), now, side)]
+    ends = [each for each in hands if each[0] < 0][-1:] + [each for each in hands if each[0] > 0][:1]
+    return np.average([hand for _, hand in ends], 0, [1 / abs(time) for time, _ in ends]) if ends else None
+
+
+def _fits(hand: Float32Array, keypoints: Float32Array, side: int) -> bool:
+    """Whether a hand (21, 4) is drawn, and has about the place and the direction that joints (64, 4) give it."""
+    wrist, knuckles = keypoints[WRIST + side], keypoints[[INDEX + side, PINKY + side]].mean(0)
+    is_near = np.hypot(*(hand[0] - wrist)[:2]) < _ASTRAY * reach_of(keypoints)
+    return bool(
+        min(hand[0, 2], wrist[2]) >= VISIBLE and is_near and (hand[9] - hand[0])[:2] @ (knuckles - wrist)[:2] > 0
+    )
+
+
+def _carried(then: Float32Array, now: Float32Array, side: int) -> Float32Array:
+    """The hand (21, 4) of keypoints (64, 4), moved and turned with its forearm to that of others."""
+    first, second = (each[:, :2] @ (1, 1j) for each in (then, now))
+    one, two = (each[[INDEX + side, PINKY + side]].mean() - each[ELBOW + side] for each in (first, second))
+    turn = two * one.conjugate() / reach_of(now) ** 2 + 0.1  # a forearm that points at the camera has no direction
+    points = second[WRIST + side] + (first[HANDS[side]] - first[WRIST + side]) * np.exp(1j * np.angle(turn))
+    return np.column_stack([points.real, points.imag, np.ones(len(points)), then[HANDS[side], 3]])

@@ -1,0 +1,111 @@
+"""Hands: with the fingers that were seen, as a mitten if none were, and anything in between."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from .._core.types import Float32Array, Silhouette
+from ..scene.keypoints import FINGERS, size_of_hand
+from .heads import SKIN
+from .layers import Colour, Layer, Stroke, direction
+
+_THUMB = 0.55  # greatest distance of a thumb from the axis of a mitten, relative to the length of its palm
+# The joints of closed fingers along that axis, and the index, middle, ring and little finger across it.
+_JOINTS, _COLUMNS = (0.7, 0.92, 1.08, 1.2), (0.21, 0.07, -0.07, -0.21)
+
+
+class Mitten(NamedTuple):
+    """A hand whose fingers are unknown.
+
+    Attributes:
+        wrist: In cells.
+        along: From there to the knuckles.
+        across: The distance of the thumb from that axis, relative to its length, with a sign.
+        reach: See `reach_of`.
+    """
+
+    wrist: complex
+    along: complex
+    across: float
+    reach: float
+
+    @classmethod
+    def of(cls, elbow: complex, wrist: complex, knuckles: complex, thumb: complex, reach: float) -> Mitten:
+        """From the joints of the pose network. These end at the knuckles, so that they would look like a stump."""
+        along = knuckles - wrist + 0.1 * (wrist - elbow)
+        along = direction(along) * min(max(abs(along), 0.22 * reach), 0.36 * reach)
+        return cls(wrist, along, min(max(2 * ((thumb - knuckles) / (along or 1)).imag, -_THUMB), _THUMB), reach)
+
+    def strokes(self) -> list[Stroke]:
+        """The palm with the fingers, and the thumb."""
+        wrist, along, across, reach = self
+        return [
+            Stroke([wrist + each * along for each in (0, 0.65, 1.15)], [each * reach for each in (0.095, 0.13, 0.095)]),
+            Stroke([wrist + each * along for each in (0.2, complex(0.7, across))], [0.08 * reach, 0.045 * reach]),
+        ]
+
+    def opened(self, hand: Float32Array, share: float) -> Float32Array:
+        """Keypoints (21, 4) at this share of the way from closed fingers in the place of the mitten to a hand."""
+        at = points_of(hand)
+        side = 1 if ((at[5] - at[17]) * (at[9] - at[0]).conjugate()).imag > 0 else -1
+        fingers = (complex(joint, side * column) for column in _COLUMNS for joint in _JOINTS)
+        closed = self.wrist + self.along * np.r_[0, np.linspace(0.2, complex(0.8, side * _THUMB), 4), [*fingers]]
+        points = closed + share * (np.array(at) - closed)
+        return np.column_stack([points.real, points.imag, hand[:, 2:]]).astype(np.float32)
+
+
+def points_of(keypoints: Float32Array) -> list[complex]:
+    """The places of keypoints (n, 2 or more)."""
+    return [complex(x, y) for x, y in keypoints[:, :2].tolist()]
+
+
+def strokes_of(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
+    """The palm with its forearm, and each finger, from back to front."""
+    at, size, depths = points_of(hand), size_of_hand(hand), hand[:, 3].tolist()
+    width = min(0.134 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
+    for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
+        at[tip] += 0.17 * (at[tip] - at[tip - 1])
+    palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
+    palm.append(Stroke([at[0], at[1], at[2], (at[2] + at[5]) / 2], [1.9 * width, 1.8 * width, 1.3 * width, width]))
+    palm.append(Stroke([at[1], at[5], at[17]], [1.8 * width, 1.3 * width, 1.2 * width]))
+    groups = [(depths[9] + width, [forearm, *palm])]
+    for finger in FINGERS:
+        joints = finger[1 + (finger[1] == 1) :]
+        radii = [width * each for each in (1.2, 1.05, 0.95, 0.85)[: len(joints)]]
+        groups.append(((depths[finger[2]] + depths[finger[3]]) / 2, [Stroke([at[each] for each in joints], radii)]))
+    return [group for _, group in sorted(groups, key=lambda each: -each[0])]
+
+
+def guessed_forearm(hand: Float32Array, person: Silhouette) -> Stroke:
+    """The part of a forearm in line with a hand, as far as the silhouette or the picture goes."""
+    size, wrist = size_of_hand(hand), complex(*hand[0, :2])
+    end, step = wrist, 0.1 * size * direction(wrist - complex(*hand[9, :2]))
+    for _ in range(14):
+        column, row = int(end.real) - person.box[0], int(end.imag) - person.box[1]
+        is_in_box = 0 <= row < person.shares.shape[0] and 0 <= column < person.shares.shape[1]
+        is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
+        end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
+    return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
+
+
+def merging(layer: Layer, hand: Float32Array) -> Layer:
+    """A hand whose forearm fades into the body behind it. Its direction is a guess, and it would end in a stump."""
+    wrist, size = complex(*hand[0, :2]), size_of_hand(hand)
+    back, (x, y) = direction(wrist - complex(*hand[9, :2])), layer.window.offsets(wrist)
+    start = max(((each - wrist) / back).real for each in points_of(hand))
+    beyond = (x * back.real + y * back.imag - start) / size
+    return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
+
+
+def in_sleeve(layer: Layer, forearm: Stroke, top: Colour) -> Layer:
+    """A hand whose forearm has the colour of the top. Bare, and without an upper arm, it would look severed."""
+    (end, wrist), radius = forearm.points, forearm.radii[0]
+    back, sleeve = radius * direction(end - wrist), np.zeros(layer.window.shape, np.uint8)
+    layer.window.fill(
+        sleeve, np.array([wrist, wrist, end, end]) + back * np.array([0.8 + 2j, 0.8 - 2j, 2 - 2j, 2 + 2j]), 1
+    )
+    dyed = cv2.multiply(layer.pixels, (*np.divide(top, SKIN).tolist(), 1))
+    return layer._replace(pixels=cv2.copyTo(dyed, sleeve, layer.pixels)) if abs(end - wrist) > radius else layer

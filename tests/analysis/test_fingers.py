@@ -1,0 +1,82 @@
+"""Fingers that are found only now and then neither blink nor leave their wrist."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.fingers import with_lasting_fingers
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.keypoints import (
+    ELBOW,
+    FAINT,
+    HANDS,
+    HIP,
+    SHAPED,
+    SHOULDER,
+    VISIBLE,
+    WRIST,
+    mirrored,
+)
+from motionveil.scene.scene import Detection
+
+from .test_persistence import walker
+from .test_smoothing import keyframes_of
+
+SHAPE = np.linspace(0, 12, 21) + 1j * np.resize([0, 2, -1], 21)  # of a hand that points to the right
+
+
+def waving(degrees: float = 90, hand: float = 1, wrist: float = 1, turn: complex = 1) -> Detection:
+    """Somebody whose left forearm has this angle. hand, wrist: their confidences. turn: of the hand against it."""
+    keypoints, along = np.array(walker().keypoints), np.exp(1j * np.radians(degrees))
+    keypoints[ELBOW, :2] = keypoints[SHOULDER, :2] + (0, 25)
+    joints = complex(*keypoints[ELBOW, :2]) + along * np.array([22, 28, 28, 26])
+    keypoints[WRIST:HIP:2, :3] = np.column_stack([joints.real, joints.imag, np.full(4, wrist)])
+    points = joints[0] + along * turn * SHAPE
+    keypoints[HANDS[0], :3] = np.column_stack([points.real, points.imag, np.full(21, hand)]) * bool(hand)
+    return replace(walker(), keypoints=keypoints)
+
+
+def hands_of(people: list[Detection], side: int = 0) -> np.ndarray:
+    keyframes = keyframes_of(people)
+    found = (with_lasting_fingers(each, keyframes).detections[0].keypoints for each in keyframes)
+    return np.array([np.array(each)[HANDS[side]] for each in found])
+
+
+def test_fingers_last_through_a_gap_that_is_too_long_for_interpolation() -> None:
+    people = [waving(hand=not 10 <= index < 16) for index in range(26)]
+    found = [np.array(each.detections[0].keypoints) for each in smoothed(keyframes_of(people), Tuning())]
+    assert min(each[HANDS[0].start, 2] for each in found) > 0.8
+
+
+def test_a_missing_hand_turns_with_its_forearm() -> None:
+    hands = hands_of([waving(0)] * 5 + [waving(90, hand=0)] + [waving(0)] * 5)
+    assert np.allclose(hands[5, :, :2], np.array(waving(90).keypoints)[HANDS[0], :2], atol=3)
+    assert (hands[:5, :, 2] == 1).all()
+
+
+def test_fingers_fade_after_their_last_sighting_and_a_single_one_counts_less() -> None:
+    confidences = hands_of([waving()] * 8 + [waving(hand=0)] * 10)[:, 0, 2]
+    assert (np.diff(confidences[8:]) < 0).all()
+    assert confidences[8] > 0.85 > VISIBLE + 0.03 > confidences[-1]
+    assert VISIBLE < hands_of([waving(hand=index == 5) for index in range(11)])[5, 0, 2] < SHAPED
+
+
+@pytest.mark.parametrize(
+    "people",
+    [
+        [waving(), waving(hand=0, wrist=0.1), waving()],
+        [waving(hand=FAINT), waving(hand=0), waving(hand=FAINT)],
+        [waving(turn=-1), waving(hand=0), waving(turn=-1)],
+    ],
+    ids=["hidden wrist", "doubtful hand", "hand that contradicts the joints"],
+)
+def test_no_fingers_are_made_up(people: list[Detection]) -> None:
+    assert np.array_equal(hands_of(people), [np.array(each.keypoints)[HANDS[0]] for each in people])
+
+
+def test_a_hand_stays_on_its_arm_when_left_and_right_are_confused() -> None:
+    people = [waving()] * 3 + [replace(walker(), keypoints=mirrored(np.array(waving(hand=0).keypoints)))]
+    assert not hands_of(people)[3].any()
+    assert np.allclose(hands_of(people, 1)[3, :, :2], hands_of(people)[0, :, :2], atol=0.01)
