@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.fingers import with_lasting_fingers
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
@@ -23,6 +24,7 @@ from motionveil.scene.scene import Detection
 
 from .test_persistence import walker
 from .test_smoothing import keyframes_of
+from .test_verification import cover_of, refined
 
 SHAPE = np.linspace(0, 12, 21) + 1j * np.resize([0, 2, -1], 21)  # of a hand that points to the right
 
@@ -80,3 +82,12 @@ def test_a_hand_stays_on_its_arm_when_left_and_right_are_confused() -> None:
     people = [waving()] * 3 + [replace(walker(), keypoints=mirrored(np.array(waving(hand=0).keypoints)))]
     assert not hands_of(people)[3].any()
     assert np.allclose(hands_of(people, 1)[3, :, :2], hands_of(people)[0, :, :2], atol=0.01)
+
+
+@pytest.mark.parametrize("parts", [["hand"], BODY_PARTS])
+def test_fingers_that_flash_up_on_an_unseen_arm_are_not_drawn_but_stay_covered(parts: list[str]) -> None:
+    people = [waving(180, hand=index in (6, 7), wrist=0.2) for index in range(13)]
+    frames = refined([replace(each, cells=each.cells[:, 20:], left=each.left + 20) for each in people])
+    x, y = np.array(people[6].keypoints)[HANDS[0].start + 5, :2].astype(int)
+    assert np.array(frames[12].subjects[0].keypoints())[HANDS[0].start, 2] < VISIBLE
+    assert [cover_of(frames[each], parts)[y, x] for each in (4, 11, 13, 15)] == [False, True, True, True]

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.persistence import holds, persistent, unblinking
+from motionveil.analysis.persistence import holds, persistent, unblinking, with_lasting_limbs
 from motionveil.analysis.plausibility import plausible
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
@@ -337,3 +337,13 @@ def test_a_hand_that_is_missed_for_an_instant_swings_with_its_wrist() -> None:
         each.keypoints[HANDS[0]] = (each.keypoints[WRIST] + np.linspace(0, (5, 10, 0, 0), 21)) * (index != 5)
     before, now = (np.array(each.detections[0].keypoints) for each in [*smoothed(keyframes_of(people), Tuning())][4:6])
     assert now[HANDS[0]][0, 0] - before[HANDS[0]][0, 0] == pytest.approx(15, abs=1)
+
+
+def test_a_leg_that_the_last_pass_drops_stays_covered() -> None:
+    people = [walker() for _ in range(15)]
+    for each in people[:7] + people[8:]:
+        assert each.keypoints is not None
+        each.keypoints[KNEE : BODY.stop, 2] = 0.1
+    found = [*with_lasting_limbs(keyframes_of(people), Tuning())][7].detections[0]
+    assert np.array(found.keypoints)[KNEE, 2] < VISIBLE
+    assert np.array_equal(np.array(found.doubted), np.array(walker().keypoints))

@@ -109,3 +109,9 @@ def test_eyes_close_but_narrow_ones_are_open(usual: float, now: float, shown: fl
 def test_a_steady_shape_that_is_certain_stays_sharp() -> None:
     people = [replace(person(LEG, None), number=1, score=0.8)] * 31
     assert [*smoothed(keyframes_of(people), Tuning())][15].detections[0].vagueness == 0
+
+
+@pytest.mark.parametrize(("length", "is_drawn"), [(2, True), (8, False)])
+def test_a_figure_does_not_vanish_for_an_instant(length: int, *, is_drawn: bool) -> None:
+    people = [replace(person(), number=1, is_glimpse=8 <= index < 8 + length) for index in range(24)]
+    assert [*smoothed(keyframes_of(people), Tuning())][8].detections[0].is_glimpse != is_drawn

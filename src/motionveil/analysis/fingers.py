@@ -53,7 +53,7 @@ def _with_fingers(person: Detection, near: Sequence[Keyframe], index: int) -> De
         if hand is not None and _fits(hand, own, side) and (certainty < 1 or not own[group].any()):
             own[group] = hand
             own[group, 2] = VISIBLE + certainty * (SHAPED - VISIBLE)
-    return replace(person, keypoints=own)
+    return person.drawn_with(own)
 
 
 def _sightings(person: Detection, near: Sequence[Keyframe], index: int, way: int) -> Iterator[_Sighting]:
@@ -63,7 +63,7 @@ def _sightings(person: Detection, near: Sequence[Keyframe], index: int, way: int
         found = (each for each in near[other].detections if each.track == person.track and each.has_joints)
         if (same := next(found, None)) is not None:
             last, time = with_sides_of(np.array(same.keypoints), last), near[other].time - near[index].time
-            seconds = min(near[other].time - near[other - 1].time, _SPAN) if other else _SPAN
+            seconds = np.clip(near[other].time - near[other - 1].time, 0, _SPAN) if other else _SPAN
             yield _Sighting(time, float(seconds / _SECONDS * np.exp(-abs(time) / _SECONDS)), last)
 
 

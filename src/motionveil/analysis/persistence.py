@@ -97,6 +97,11 @@ def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
     return _decided(_weighed(keyframes, None, tuning), _unblinking, tuning)
 
 
+def with_lasting_limbs(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield keyframes whose limbs last again. It follows the votes, which judge each keyframe on its own."""
+    return _decided(_weighed(keyframes, None, tuning), _with_final_limbs, tuning)
+
+
 def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
     """Whether a state is on at an index, in the sequence of states that gathers the most evidence while it is on.
 
@@ -229,7 +234,8 @@ def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection
         head = _without_leap(_without_twitch(head, track, index), track, index)
     if head is not None and not (has_face(person) and head.radius > FACE_SIZE):
         head = head._replace(radius=_lasting_radius(track, index))
-    return replace(_with_lasting_limbs(track, index, cost), head=None if head is None else np.array(head, np.float32))
+    person = _with_bridged_arms(_with_lasting_limbs(track, index, cost), track, index, cost)
+    return replace(person, head=None if head is None else np.array(head, np.float32))
 
 
 def _lasting_radius(track: Sequence[_Witness], index: int) -> float:
@@ -265,14 +271,31 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     is_close_up = reach > _CLOSE_UP * rows and keypoints[HIP : HIP + 2, 1].min() > rows
     is_beyond = is_close_up & (points[:, ELBOW : ELBOW + 2, 1] > rows - _EDGE * reach)
     evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
-    for side in (side for side in (0, 1) if person.doubted is not None and not has_hands[index, side]):
-        # An arm that was rejected for a moment is between its places before and after.
-        if gap := _gap(track, index, (points[:, WRIST + side, 2] >= VISIBLE).tolist(), cost):
-            one, two = (points[each, side:HIP:2] - points[each, side] for each in gap[:2])
-            keypoints[side:HIP:2, [0, 1, 3]] = (keypoints[side] + one + gap[2] * (two - one))[:, [0, 1, 3]]
     for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
         seen = keypoints[joint, 2]
         keypoints[joint, 2] = max(seen, _CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
+    return replace(person, keypoints=keypoints)
+
+
+def _with_final_limbs(track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    """Like `_with_lasting_limbs`, and without the fingers of arms that do not last. They would bring these back."""
+    if not (person := track[index].person).has_joints:
+        return person
+    keypoints = np.array(_with_lasting_limbs(track, index, cost).keypoints)
+    for hand in (each for side, each in enumerate(HANDS) if keypoints[WRIST + side, 2] < VISIBLE):
+        keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
+    return person.drawn_with(keypoints)
+
+
+def _with_bridged_arms(person: Detection, track: Sequence[_Witness], index: int, cost: float) -> Detection:
+    """An arm that DINOv2 has rejected for a moment is between its places before and after."""
+    if person.doubted is None or not person.has_joints:
+        return person
+    keypoints, points = np.array(person.keypoints), _with_same_sides(track, index)
+    for side in (side for side in (0, 1) if points[index, HANDS[side].start, 2] < VISIBLE):
+        if gap := _gap(track, index, (points[:, WRIST + side, 2] >= VISIBLE).tolist(), cost):
+            one, two = (points[each, side:HIP:2] - points[each, side] for each in gap[:2])
+            keypoints[side:HIP:2, [0, 1, 3]] = (keypoints[side] + one + gap[2] * (two - one))[:, [0, 1, 3]]
     return replace(person, keypoints=keypoints)
 
 

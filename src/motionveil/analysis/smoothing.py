@@ -30,11 +30,12 @@ from ..scene.scene import (
 from .bodies import GROWTH
 from .context import with_context
 from .fingers import with_lasting_fingers
-from .persistence import persistent, unblinking
+from .persistence import persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
 from .turns import turned
 from .votes import voted
+from .votes.voters import is_drawn
 
 _HAND_AREA = 4.0  # of a hand with its forearm, at most, in squares of the length of its palm
 _REACH = 2.1  # keyframes before and after, at their usual distance
@@ -70,8 +71,9 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_with_open_eyes, with_context(keyframes, _EYES_SECONDS))
     keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
+    keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
     keyframes = unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning)
-    windows = with_context(_with_jumps(voted(keyframes)), _VAGUE_SECONDS)
+    windows = with_context(_with_jumps(with_lasting_limbs(voted(keyframes), tuning)), _VAGUE_SECONDS)
     return (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
 
 
@@ -90,6 +92,21 @@ def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
 
     people = (
         replace(each, is_glimpse=True) if each.number and is_flash(each) else each for each in keyframe.detections
+    )
+    return replace(keyframe, detections=tuple(people))
+
+
+def _without_dropouts(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """Nobody vanishes for an instant. Whoever has a figure just before and after has one now, too."""
+
+    def is_dropout(person: Detection) -> bool:
+        drawn = [time for time, each in _track_of(person, keyframe.time, near) if is_drawn(each)]
+        start, end = (min((side * time for time in drawn if side * time > 0), default=np.inf) for side in (-1, 1))
+        return start + end <= INSTANT
+
+    people = (
+        replace(each, is_glimpse=False) if each.is_glimpse and is_dropout(each) else each
+        for each in keyframe.detections
     )
     return replace(keyframe, detections=tuple(people))
 

@@ -63,7 +63,7 @@ class Subject:
         return min(lefts), min(tops), max(rights), max(bottoms)
 
     def with_doubted(self) -> Iterator[Subject]:
-        """Yield itself, and a copy that is not drawn with the arms that were rejected, if there are any."""
+        """Yield itself, and a copy that is not drawn with the limbs that were rejected, if there are any."""
         yield self
         if any(view.doubted is not None for view in self.views):
             points = (view.keypoints if view.doubted is None else view.doubted for view in self.views)

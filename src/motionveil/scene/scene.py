@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
-from .keypoints import BODY, HANDS
+from .keypoints import BODY, HANDS, HIP
 
 PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
 """Labels: of people, the prefix for the classes of an object detector, and of text."""
@@ -58,8 +58,8 @@ class Detection:
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
         is_glimpse: Whether it is too brief or uncertain for a figure. Its parts are covered like those of anybody.
-        doubted: Like `keypoints`, with the arms that a second opinion has rejected. They are covered, but not drawn.
-        turn: (3,) float32, which way the head faces in that opinion; the shorter, the less certain. See `Head`.
+        doubted: Like `keypoints`, with the limbs and fingers that were rejected. They are covered, but not drawn.
+        turn: (3,) float32, which way DINOv2 sees the head facing; the shorter, the less certain. See `Head`.
     """
 
     left: int
@@ -133,6 +133,16 @@ class Detection:
     def shifted(self, x: float, y: float) -> Detection:
         """A copy that is moved by whole cells, without landmarks."""
         return replace(self, left=self.left + round(x), top=self.top + round(y)).with_landmarks_of(None)
+
+    def drawn_with(self, keypoints: Float32Array) -> Detection:
+        """A copy with keypoints (64, 4) of other confidences. Limbs and fingers that lose any stay covered."""
+        doubted, own = self.doubted, np.array(self.keypoints)
+        if (keypoints[:, 2] < own[:, 2]).any():
+            is_own = (own[:, 2] > 0) & (np.arange(len(own)) >= HIP)  # other arms than these may be covered already
+            doubted = (
+                own if doubted is None else np.where((is_own & (own[:, 2] > doubted[:, 2]))[:, None], own, doubted)
+            )
+        return replace(self, keypoints=keypoints, doubted=doubted)
 
     def with_landmarks_of(self, other: Detection | None) -> Detection:
         """A copy with the landmarks of another detection, or with none."""
