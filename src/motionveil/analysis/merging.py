@@ -93,4 +93,5 @@ def with_landmarks_in(person: Detection, host: Detection, mask: Mask) -> Detecti
     has_keypoints = host.keypoints is not None and are_inside(host.keypoints[host.keypoints[:, 2] >= VISIBLE])
     has_head = host.head is not None and are_inside(host.head[None])
     keypoints, doubted = (host.keypoints, host.doubted) if has_keypoints else (None, None)
-    return replace(person, keypoints=keypoints, doubted=doubted, head=host.head if has_head else None)
+    head, turn = (host.head, host.turn) if has_head else (None, person.turn if host.head is None else None)
+    return replace(person, keypoints=keypoints, doubted=doubted, head=head, turn=turn)
