@@ -147,7 +147,7 @@ def _followed(
         return None
     # What is uncertain is covered, but no figure is made up for it.
     is_evident = not is_behind and presence >= (_Presence.POSSIBLE if is_brief else _Presence.EVIDENT)
-    is_evident |= gap is not None and pause <= tuning.hold + 1e-2  # nobody vanishes for an instant; times are rounded
+    is_evident |= gap is not None and pause <= tuning.hold  # nobody vanishes for an instant
     assumed = place = place if is_evident else _as_guess(place, last.seen)
     ways = []
     if gap is not None:  # flow lags behind those who are small and fast
