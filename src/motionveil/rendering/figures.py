@@ -37,7 +37,7 @@ from ..scene.keypoints import (
 )
 from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
 from .cloth import Cloth, Waist
-from .hands import Mitten, guessed_forearm, in_sleeve, merging, points_of, strokes_of
+from .hands import Mitten, as_points, guessed_forearm, in_sleeve, merging, strokes_of
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
 from .trousers import add_trousers, part_legs
@@ -178,7 +178,7 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
 
 
 def _side(keypoints: Float32Array, side: int) -> _Side:
-    at, seen, hand = points_of(keypoints[BODY][side::2]), keypoints[BODY][side::2, 2].tolist(), keypoints[HANDS[side]]
+    at, seen, hand = as_points(keypoints[BODY][side::2]), keypoints[BODY][side::2, 2].tolist(), keypoints[HANDS[side]]
     has_hand, reach = bool(hand[0, 2] >= VISIBLE), reach_of(keypoints)
     knuckles, shaped = (at[PINKY // 2] + at[INDEX // 2]) / 2, float(has_hand)
     mitten = Mitten.of(at[ELBOW // 2], at[WRIST // 2], knuckles, at[THUMB // 2], reach)
@@ -202,7 +202,7 @@ def _under_sleeve(layer: Layer, side: _Side, reach: float) -> Layer:
     """A straight arm comes out of its sleeve. With a round end on top of that, the forearm would look detached."""
     shoulder, elbow, wrist, _ = side.arm
     along, (x, y) = direction(elbow - shoulder), layer.window.offsets(elbow)
-    ends = [wrist] if side.hand is None else points_of(side.hand)
+    ends = [wrist] if side.hand is None else as_points(side.hand)
     if (straightness := min(((each - elbow) / along).real for each in ends) / reach) < 0.2:
         return layer
     hem = np.interp(straightness, (0.2, 0.6), (-0.2, 0.05)) * reach
@@ -288,9 +288,9 @@ def _around_fingers(hands: Sequence[Float32Array], shape: UInt8Array, window: Wi
     mask = np.zeros_like(shape)
     for hand in hands:
         room = 0.55 * size_of_hand(hand)
-        near = window.mask(Stroke(points_of(hand[[*each]]), [0.8 * room] * 5) for each in FINGERS)
+        near = window.mask(Stroke(as_points(hand[[*each]]), [0.8 * room] * 5) for each in FINGERS)
         arms = distance_transform((shape > 127) & (near == 0)) > 0.15 * room * window.scale
-        fingers = window.mask(Stroke(points_of(hand[[*each[1:]]]), [room] * 4) for each in FINGERS)
+        fingers = window.mask(Stroke(as_points(hand[[*each[1:]]]), [room] * 4) for each in FINGERS)
         mask |= fingers * (distance_transform(~arms) > 1.3 * room * window.scale)
     return mask
 

@@ -49,7 +49,7 @@ class Mitten(NamedTuple):
 
     def opened(self, hand: Float32Array, share: float) -> Float32Array:
         """Keypoints (21, 4) at this share of the way from closed fingers in the place of the mitten to a hand."""
-        at = points_of(hand)
+        at = as_points(hand)
         side = 1 if ((at[5] - at[17]) * (at[9] - at[0]).conjugate()).imag > 0 else -1
         fingers = (complex(joint, side * column) for column in _COLUMNS for joint in _JOINTS)
         closed = self.wrist + self.along * np.r_[0, np.linspace(0.2, complex(0.8, side * _THUMB), 4), [*fingers]]
@@ -57,14 +57,14 @@ class Mitten(NamedTuple):
         return np.column_stack([points.real, points.imag, hand[:, 2:]]).astype(np.float32)
 
 
-def points_of(keypoints: Float32Array) -> list[complex]:
+def as_points(keypoints: Float32Array) -> list[complex]:
     """The places of keypoints (n, 2 or more)."""
     return [complex(x, y) for x, y in keypoints[:, :2].tolist()]
 
 
 def strokes_of(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
     """The palm with its forearm, and each finger, from back to front."""
-    at, size, depths = points_of(hand), size_of_hand(hand), hand[:, 3].tolist()
+    at, size, depths = as_points(hand), size_of_hand(hand), hand[:, 3].tolist()
     width = min(0.134 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
     for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
         at[tip] += 0.17 * (at[tip] - at[tip - 1])
@@ -95,7 +95,7 @@ def merging(layer: Layer, hand: Float32Array) -> Layer:
     """A hand whose forearm fades into the body behind it. Its direction is a guess, and it would end in a stump."""
     wrist, size = complex(*hand[0, :2]), size_of_hand(hand)
     back, (x, y) = direction(wrist - complex(*hand[9, :2])), layer.window.offsets(wrist)
-    start = max(((each - wrist) / back).real for each in points_of(hand))
+    start = max(((each - wrist) / back).real for each in as_points(hand))
     beyond = (x * back.real + y * back.imag - start) / size
     return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
 
