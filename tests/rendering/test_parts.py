@@ -12,7 +12,7 @@ from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
 from motionveil.rendering.selection import Selection, Where, _Choice
 from motionveil.scene.frames import SceneFrame, Subject
-from motionveil.scene.keypoints import BODY, HIP, KEYPOINTS, WRIST, Head
+from motionveil.scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, WRIST, Head
 from motionveil.scene.scene import FRINGE, HEAD, Detection
 
 from ..analysis.test_persistence import walker
@@ -63,3 +63,16 @@ def test_a_body_hides_the_forearms_behind_it(depth: float, is_drawn: bool) -> No
 @pytest.mark.parametrize(("rows", "is_drawn"), [(110, True), (70, False)])
 def test_shins_are_added_to_thighs_but_no_legs_to_a_trunk(rows: int, is_drawn: bool) -> None:
     assert drawn(replace(walker(), cells=walker().cells[:rows]))[148, 55].any() == is_drawn
+
+
+def test_between_keyframes_fingers_are_covered_where_either_has_them() -> None:
+    def view(x: float) -> Detection:
+        keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+        keypoints[HANDS[0]] = x, 100, 1, 0
+        keypoints[HANDS[0].start, 1] = 110
+        return Detection(20, 20, np.full((160, 160), TORSO, np.uint8), 0.9, number=1, keypoints=keypoints)
+
+    frame = SceneFrame(0, GRID, None, [Subject([view(40), view(160)], [0.5, 0.5])])
+    covered, *_, drawn = Selection(Where(), labels=["hand"])._cells(frame, _Choice(Where(), {}), GRID)
+    assert [each for each in range(40, 161, 30) if covered[100, each]] == [40, 100, 160]
+    assert len(drawn) == 1

@@ -256,7 +256,9 @@ class Selection:
             others = (each for each in _views(people) if each.number or not each.is_assumed)
             kept |= cells_of(map(Detection.as_drawn, seen), grid, HEAD) & ~cells_of(others, grid, _ALL)
         what = np.zeros(grid, np.uint8)
-        versions = (each for person in people for each in person.with_doubted())
+        versions = [each for person in people for each in person.with_doubted()]
+        if "hand" in self.labels and len(parts) < len(BODY_PARTS):
+            versions += (each for person in people for each in person.from_either_side())
         silhouettes = [found for each in versions if (found := each.silhouette(grid, parts)) is not None]
         if len(parts) < len(BODY_PARTS):  # landmarks add to single parts
             covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in silhouettes), grid, parts, margin)

@@ -70,6 +70,12 @@ class Subject:
             views = [replace(view, keypoints=each, number=0) for view, each in zip(self.views, points, strict=True)]
             yield replace(self, views=views)
 
+    def from_either_side(self) -> Iterator[Subject]:
+        """Yield copies that are not drawn, each with the landmarks of one view. Fingers may be in either place."""
+        for own in self.views if all(view.hands for view in self.views) and len(self.views) > 1 else ():
+            views = [replace(view, number=0).with_landmarks_of(own if view is own else None) for view in self.views]
+            yield from replace(self, views=views).with_doubted()
+
     def silhouette(self, grid: tuple[int, int], parts: Collection[int]) -> Silhouette | None:
         """The shape of these parts, between its views; None if nothing is to be drawn."""
         box = grown(self.box, 2, grid)
