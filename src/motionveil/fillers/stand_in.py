@@ -14,10 +14,11 @@ from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
 from ..rendering.dissolve import Dissolve
-from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, continued_behind, layers_of, muted
+from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of, muted
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.letterbox import restore_bars
+from ..rendering.outlines import continued_behind
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import Head
 from ..scene.scene import grid_of

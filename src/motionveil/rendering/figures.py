@@ -11,8 +11,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
-from ..imaging import components, dilate, distance_transform
+from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from ..imaging import distance_transform
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -35,11 +35,12 @@ from ..scene.keypoints import (
     reach_of,
     size_of_hand,
 )
-from ..scene.scene import FRINGE, HEAD, Detection, has_values, intersection
+from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth, Waist
 from .hands import Mitten, as_points, guessed_forearm, in_sleeve, merging, strokes_of
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
+from .outlines import fitted_to_head, missed_limbs, rounded
 from .trousers import add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -54,9 +55,7 @@ _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short si
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _DISTANT = 24  # height in cells below which a head is less than three cells wide
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
-# From where to where a piece beyond the bones comes to be drawn: its length in upper arms, that length relative to the
-# root of its area, and its share of the silhouette.
-_FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
+_CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
@@ -102,6 +101,7 @@ class _Pose(NamedTuple):
     reach: float
     head: Head | None
     others: Sequence[Head]
+    hands: Sequence[Float32Array]
 
     @property
     def spine(self) -> tuple[complex, complex]:
@@ -123,8 +123,9 @@ def layers_of(
     if all(each.seen < 3 for each in sides):  # without any foot, the pose network makes up knees
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
     head = _distant_head(person, cloth.waist) if person.head is None else Head(*person.head.tolist())
-    pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others)
-    yield (body := _body(person, pose, [each.hand for each in sides if each.hand is not None], outfit, cloth, scale))
+    hands = [each.hand for each in sides if each.hand is not None]
+    pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others, hands)
+    yield (body := _body(person, pose, outfit, cloth, scale))
     if head is not None:
         yield heads.layer(head, scale)
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
@@ -146,25 +147,6 @@ def muted(outfit: Outfit, person: Silhouette, brightness: float) -> Outfit:
     share = _MUTED * person.vagueness * min(1.0, max(person.shares.shape) / min(person.grid) * 2) ** 2
     grey = min(120.0, brightness + _ABOVE)
     return outfit._replace(top=[each + share * (grey - each) for each in outfit.top])
-
-
-def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:
-    """Somebody whose trunk goes on behind others. Their figures are slimmer than they are, and would leave a hole."""
-    others = [
-        Detection(*each.box[:2], each.parts, 0).within(person.box)
-        for each in nearer
-        if intersection(each.box, person.box)
-    ]
-    if not others or not (trunk := (person.parts == _TORSO) & (person.shares > 0.5)).any():
-        return person
-    outline = max(
-        cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0], key=cv2.contourArea
-    )
-    hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(outline), 1)
-    hidden = (hull > 0) & dilate(np.any(others, 0), 2) & (person.shares < 1)
-    return person._replace(
-        shares=np.maximum(person.shares, hidden), parts=np.where(hidden, np.uint8(_TORSO), person.parts)
-    )
 
 
 def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
@@ -215,9 +197,7 @@ def _is_bare(person: Silhouette) -> bool:
     return bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
 
 
-def _body(
-    person: Silhouette, pose: _Pose, hands: Sequence[Float32Array], outfit: Outfit, cloth: Cloth, scale: float
-) -> Layer:
+def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: float) -> Layer:
     """The silhouette without what is drawn over it."""
     corner = complex(*person.box[:2])
     window = Window.around(
@@ -233,18 +213,11 @@ def _body(
     whole, colours = part(range(1, FRINGE)), cv2.merge([np.full(window.shape, each, np.uint8) for each in outfit.top])
     shape, skin = whole.copy(), np.zeros_like(whole)
     if (head := pose.head) is not None:
-        above = _above_shoulders(head, direction(complex(*head[3:5])), window)
-        # The parts take raised arms for hair.
-        window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
-        shape = cv2.subtract(shape, cv2.min(part(HEAD), above))
-        is_close_up = head.radius > max(0.12 * size / window.scale, _CLOSE_UP * min(person.grid))
-        if not pose.sides and head.eyes >= 0 and head.down_y > 0.8 and is_close_up:
-            # Beside an upright face in close-up is hair, a seat or somebody else, unless it leads to a hand.
-            chest = complex(head.x, head.y + 3 * head.radius)
-            arms = (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, 0) for hand in hands)
-            shape = cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), arms))
+        shape = _without_head(shape, part(HEAD), head, pose, window, person.grid)
     if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit)
+        if head is not None:  # the parts take a dark shoulder for a leg
+            window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [_CHEST * head.radius] * 2, outfit.top)])
     if pose.sides:
         shape = _fitted(shape, pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
@@ -255,8 +228,11 @@ def _body(
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
         clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
         skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
-        shape = cv2.subtract(shape, cv2.min(_around_fingers(hands, shape, window), skin))
-    if pose.head is None and not hands:
+        shape = cv2.subtract(shape, cv2.min(_around_fingers(pose.hands, shape, window), skin))
+    elif head is not None:
+        arms = cv2.convertScaleAbs((4 * cloth.arms(window) - 1).clip(0, 1), alpha=255)
+        shape = fitted_to_head(shape, head, window.paint(arms | part([_LEG]), _towards(pose.hands, head, 255)), window)
+    if pose.head is None and not pose.hands:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
         hair *= np.float32(np.interp(size / window.scale / min(person.grid), _NEAR, (1, 0)))
         if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
@@ -274,6 +250,34 @@ def _body(
     colours[skin > 127] = SKIN
     pixels = cv2.multiply(cv2.GaussianBlur(colours, (3, 3), 0), cv2.merge([light] * 3), scale=1 / 200)
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
+
+
+def _without_head(
+    shape: UInt8Array,
+    parts: UInt8Array,
+    head: Head,
+    pose: _Pose,
+    hands: Sequence[Float32Array],
+    window: Window,
+    grid: tuple[int, int],
+) -> UInt8Array:
+    """A mask (h, w) of a silhouette without what the drawn head replaces. parts: the mask of those of a head."""
+    size = float(np.sqrt(shape.sum() / 255)) / window.scale
+    is_close_up = head.radius > max(0.12 * size, _CLOSE_UP * min(grid))
+    above = _above_shoulders(head, direction(complex(*head[3:5])), window)
+    # The parts take raised arms for hair.
+    window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
+    shape = cv2.subtract(shape, cv2.min(parts, above))
+    if pose.sides or head.eyes < 0 or head.down_y <= 0.8 or not is_close_up:
+        return shape
+    # Beside an upright face in close-up is hair, a seat or somebody else, unless it leads to a hand.
+    return cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), _towards(pose.hands, head, 0)))
+
+
+def _towards(hands: Sequence[Float32Array], head: Head, value: int) -> Iterator[Stroke]:
+    """Yield strokes from the chest below a head to hands (21, 4), which are as wide as the arms may be."""
+    chest = complex(head.x, head.y + 3 * head.radius)
+    return (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, value) for hand in hands)
 
 
 def _around_legs(pose: _Pose, grid: tuple[int, int]) -> Iterator[complex]:
@@ -315,12 +319,11 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm[1:], (0.3, 0.35, 0.45)) for arm in arms)
     envelope = window.paint(trunk.copy(), room)
     rest = (shape > 127) & ((envelope | forearms) < 128)
-    loose = _missed_limbs(rest, distance_transform(envelope < 128), reach, 1 + cv2.countNonZero(shape))
+    loose = missed_limbs(shape, rest, envelope, reach)
     # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
     core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, 0.75)))
-    body = blurred(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
-    sharp = cv2.addWeighted(body, 4, body, 0, -3 * 128)
-    body = cv2.max(cv2.min(sharp, envelope), shape & loose)
+    body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
+    body = cv2.max(cv2.min(body, envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
     body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
@@ -337,22 +340,6 @@ def _trunk(pose: _Pose, width: float = 1.0) -> Iterator[Stroke]:
     yield pose.stroke([0.8 * neck + 0.2 * hips, hips], [0.45 * width] * 2)
     for side in pose.sides:
         yield pose.stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], side.leg[0]], (0.4 * width, 0.42 * width))
-
-
-def _missed_limbs(rest: Mask, distances: Float32Array, reach: float, area: float) -> UInt8Array:
-    """The pieces of the rest (h, w) of a silhouette that reach far, and are slender or large. Bags and hair do not.
-
-    distances: from the body that joints explain. reach: the length of an upper arm. area: of the whole silhouette.
-    """
-    pieces = components(rest)
-    sizes = np.bincount(pieces.ravel()).clip(1)
-    farthest, nearest = np.zeros(len(sizes)), np.full(len(sizes), np.inf)
-    np.maximum.at(farthest, pieces[rest], distances[rest])
-    np.minimum.at(nearest, pieces[rest], distances[rest])
-    # A threshold would make pieces come and go, so they grow.
-    shares = np.maximum(np.interp(farthest / sizes**0.5, _SLENDER, (0, 1)), np.interp(sizes / area, _LARGE, (0, 1)))
-    lengths = farthest * shares * np.interp(farthest / reach, _FAR, (0, 1)) * (nearest < 0.2 * reach)
-    return dilate(rest & (distances <= lengths[pieces]), 1) * np.uint8(255)
 
 
 def _hulls(shape: UInt8Array) -> UInt8Array:

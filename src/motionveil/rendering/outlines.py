@@ -1,0 +1,104 @@
+"""Corrects silhouettes by the proportions of a body. In a group, they take in neighbours, and lack what these hide."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import cv2
+import numpy as np
+
+from .._core.types import BODY_PARTS, Mask, Silhouette, UInt8Array
+from ..imaging import components, dilate, distance_transform
+from ..scene.keypoints import Head
+from ..scene.scene import Box, Detection, intersection, slices, whole
+from .layers import Stroke, Window, blurred, direction
+
+_TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
+# Lengths are in radii of a head. Limits come in pairs, so that nothing appears at once.
+_DEPTHS = 3.4, 7.0, 14.0  # of the chest, the hips and the ankles of somebody who stands, below the centre of their head
+_SLIMMEST, _WIDEST = (1.7, 1.5, 0.9), (2.6, 2.6, 7.0)  # half their width there
+_REACH, _ROUNDING = 2.6, 0.4  # the length of an upper arm, and the blur of an outline without joints
+_UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
+_SLACK = 14.0  # by which somebody who lies or bends may be wider
+_LEGS = 6.0, 10.0  # areas of legs between which they cease to be hidden
+# From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
+# root of its area, and its share of the silhouette.
+_FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
+
+
+def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:
+    """Somebody whose trunk and legs go on behind others. Their figures are slimmer than they are, and leave gaps."""
+    nearer, trunk = [*nearer], (person.parts == _TORSO) & (person.shares > 0.5)
+    if not (any(intersection(each.box, person.box) for each in nearer) and trunk.any()):
+        return person
+    outlines = cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
+    hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(max(outlines, key=cv2.contourArea)), _TORSO)
+    person = _with_hidden(person, person.box, hull, nearer)
+    below = person.head is not None and _standing(person, Head(*person.head.tolist()), trunk)
+    return _with_hidden(person, *below, nearer) if below else person
+
+
+def _standing(person: Silhouette, head: Head, trunk: Mask) -> tuple[Box, UInt8Array] | None:
+    """A box, and the parts (h, w) in it of the slimmest body below a head; None unless somebody may well stand so."""
+    rows, columns = np.nonzero(trunk)
+    down = complex(columns.mean() + person.box[0] - head.x, rows.mean() + person.box[1] - head.y)
+    certainty = np.interp(min(head.down_y, direction(down).imag), _UPRIGHT, (0, 1))
+    certainty *= np.interp(np.count_nonzero(person.parts == _LEG) / head.radius**2, _LEGS, (1, 0))
+    if not (certainty := certainty * np.interp(len(rows) / head.radius**2, (0.5, 1.5), (0, 1))):
+        return None
+    top, radius = complex(head.x + down.real / 2, head.y), head.radius
+    body = Stroke([top + 1j * radius * each for each in _DEPTHS], [radius * certainty * each for each in _SLIMMEST])
+    corners = np.array([top.real - 2 * radius, top.imag, top.real + 2 * radius, top.imag + (_DEPTHS[2] + 1) * radius])
+    left, upper, right, lower = np.r_[np.minimum(corners, person.box)[:2], np.maximum(corners, person.box)[2:]].tolist()
+    box = intersection((int(left), int(upper), int(right), int(lower)), whole(person.grid)) or person.box
+    window = Window(complex(*box[:2]), 1, (box[3] - box[1], box[2] - box[0]))
+    parts = np.where(window.offsets(top)[1] > _DEPTHS[1] * radius, np.uint8(_LEG), np.uint8(_TORSO))
+    return box, parts * (window.mask([body]) > 127)
+
+
+def _with_hidden(person: Silhouette, box: Box, more: UInt8Array, nearer: Sequence[Silhouette]) -> Silhouette:
+    """Somebody with further parts (h, w) in a box around their own, as far as nearer people hide these."""
+    shares, parts = np.zeros(more.shape, np.float32), np.zeros_like(more)
+    shares[slices(person.box, box)], parts[slices(person.box, box)] = person.shares, person.parts
+    others = np.any([Detection(*each.box[:2], each.parts, 0).within(box) for each in nearer], 0)
+    is_new = (more > 0) & dilate(others, 2) & (shares < 1)
+    return person._replace(box=box, shares=np.maximum(shares, is_new), parts=np.where(is_new, more, parts))
+
+
+def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Window) -> UInt8Array:
+    """A mask (h, w) of a body without joints, rounded, and no wider than its head allows. limbs: a mask that stays."""
+    centre, radius = complex(head.x, head.y), head.radius
+    near = cv2.moments(cv2.min(shape, window.mask([Stroke([centre] * 2, [_DEPTHS[1] * radius] * 2)])))
+    if not near["m00"]:
+        return shape
+    down = direction(window.origin + complex(near["m10"], near["m01"]) / near["m00"] / window.scale - centre)
+    certainty = float(np.interp(down.imag, _UPRIGHT, (0, 1)))
+    slack = _SLACK * (1 - certainty) ** 2
+    spine = [centre + radius * each * direction(down + 1j) for each in _DEPTHS]
+    envelope = window.paint(limbs.copy(), [Stroke(spine, [radius * (each + slack) for each in _WIDEST])])
+    loose = missed_limbs(shape, (shape > 127) & (envelope < 128), envelope, _REACH * radius * window.scale)
+    # A head that is too large would melt arms and legs.
+    sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * cv2.countNonZero(shape) ** 0.5)
+    return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), shape & loose)
+
+
+def rounded(shape: UInt8Array, sigma: float) -> UInt8Array:
+    """A mask (h, w) without bumps and notches of about this size in pixels."""
+    soft = blurred(shape, sigma)
+    return np.asarray(cv2.addWeighted(soft, 4, soft, 0, -3 * 128))
+
+
+def missed_limbs(shape: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float) -> UInt8Array:
+    """The pieces of the rest (h, w) of a shape that reach far, and are slender or large. Bags and hair do not.
+
+    envelope: the mask of the body that landmarks explain. reach: the length of an upper arm, in pixels.
+    """
+    pieces, distances, area = components(rest), distance_transform(envelope < 128), 1 + cv2.countNonZero(shape)
+    sizes = np.bincount(pieces.ravel()).clip(1)
+    farthest, nearest = np.zeros(len(sizes)), np.full(len(sizes), np.inf)
+    np.maximum.at(farthest, pieces[rest], distances[rest])
+    np.minimum.at(nearest, pieces[rest], distances[rest])
+    # A threshold would make pieces come and go, so they grow.
+    shares = np.maximum(np.interp(farthest / sizes**0.5, _SLENDER, (0, 1)), np.interp(sizes / area, _LARGE, (0, 1)))
+    lengths = farthest * shares * np.interp(farthest / reach, _FAR, (0, 1)) * (nearest < 0.2 * reach)
+    return dilate(rest & (distances <= lengths[pieces]), 1) * np.uint8(255)
