@@ -5,11 +5,12 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from motionveil._core.types import BODY_PARTS
+from motionveil._core.types import BODY_PARTS, Silhouette
 from motionveil.rendering.cloth import Cloth, draw_texture
-from motionveil.rendering.figures import Outfit, continued_behind, layers_of
+from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
+from motionveil.rendering.outlines import continued_behind
 from motionveil.rendering.selection import Selection, Where, _Choice
 from motionveil.scene.frames import SceneFrame, Subject
 from motionveil.scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, WRIST, Head
@@ -76,3 +77,43 @@ def test_between_keyframes_fingers_are_covered_where_either_has_them() -> None:
     covered, *_, drawn = Selection(Where(), labels=["hand"])._cells(frame, _Choice(Where(), {}), GRID)
     assert [each for each in range(40, 161, 30) if covered[100, each]] == [40, 100, 160]
     assert len(drawn) == 1
+
+
+def bust(down: tuple[int, int] = (0, 1)) -> Detection:
+    """A head with a radius of 10 cells at (100, 30), and a trunk without joints below it."""
+    cells = np.zeros((70, 160), np.uint8)
+    cells[:22, 70:90], cells[22:, 60:100] = HEAD[0], TORSO
+    return Detection(20, 20, cells, 0.9, head=np.array(Head(100, 30, 10, *down, 0, 0, -1), np.float32))
+
+
+def silhouette_of(detection: Detection) -> Silhouette:
+    person = Subject([detection], [1.0]).silhouette(GRID, range(1, FRINGE))
+    assert person is not None
+    return person
+
+
+@pytest.mark.parametrize(("down", "stands"), [((0, 1), True), ((1, 0), False)])
+def test_somebody_upright_has_legs_behind_a_nearer_person(down: tuple[int, int], stands: bool) -> None:
+    nearer = silhouette_of(Detection(60, 100, np.full((40, 80), TORSO, np.uint8), 0.9))
+    person = continued_behind(silhouette_of(bust(down)), [nearer])
+    parts = Detection(*person.box[:2], person.parts, 0).within((0, 0, *GRID))
+    assert parts[120, 100] == stands * (1 + BODY_PARTS.index("leg"))
+    assert not parts[[120, 150], [130, 100]].any(), "nothing is added beside the body, or where it would be seen"
+
+
+def test_somebody_whom_nobody_hides_stays_as_they_are() -> None:
+    person, other = silhouette_of(bust()), silhouette_of(Detection(150, 100, np.full((40, 40), TORSO, np.uint8), 0.9))
+    assert continued_behind(person, [other]) is person
+
+
+@pytest.mark.parametrize(("part", "stays"), [("torso", False), ("arm", True)])
+def test_a_figure_without_joints_keeps_its_arms_but_not_the_shoulder_of_a_neighbour(part: str, stays: bool) -> None:
+    person = bust()
+    person.cells[35:65, 100:118] = 1 + BODY_PARTS.index(part)
+    assert drawn(person)[[70, 70], [100, 133]].any(1).tolist() == [True, stays]
+
+
+def test_a_thin_arm_survives_the_rounding() -> None:
+    person = bust()
+    person.cells[40:46, 100:150] = 1 + BODY_PARTS.index("arm")
+    assert drawn(person)[63, 160].any()

@@ -90,7 +90,7 @@ class StandIn:
             brightness = float(picture[::16, ::16].mean())
             for index, (seen, usual) in enumerate(people, 1):
                 person = continued_behind(seen, (each for each, _ in people[index:]))
-                outfit = muted(usual, person, brightness)
+                outfit = muted(usual, seen, brightness)
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)

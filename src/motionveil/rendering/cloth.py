@@ -16,6 +16,7 @@ from .layers import Window, blurred, lit, slopes
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
+_STEP = 5  # cells between the samples of its maps, until a flow has its own
 _SETTLING = 0.25  # seconds over which a waist and sleeves are averaged
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 
@@ -86,7 +87,7 @@ class Cloth:
         size, (rows, columns) = float(np.sqrt(person.shares.sum())), self._grid
         self._size = self._size if 0.4 * size < self._size < 2.5 * size else size
         if flow is None:
-            return
+            flow = np.zeros((-(-rows // _STEP), -(-columns // _STEP), 2), np.float32)
         x, y = flow.shape[1] / columns, flow.shape[0] / rows
         offsets = warped(cv2.resize(self._offsets, flow.shape[1::-1]), flow) + cv2.multiply(flow, (1 / x, 1 / y, 0, 0))
         matrix = np.array([[x, 0, x * person.box[0]], [0, y, y * person.box[1]]])

@@ -253,21 +253,15 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
 
 
 def _without_head(
-    shape: UInt8Array,
-    parts: UInt8Array,
-    head: Head,
-    pose: _Pose,
-    hands: Sequence[Float32Array],
-    window: Window,
-    grid: tuple[int, int],
+    shape: UInt8Array, cells: UInt8Array, head: Head, pose: _Pose, window: Window, grid: tuple[int, int]
 ) -> UInt8Array:
-    """A mask (h, w) of a silhouette without what the drawn head replaces. parts: the mask of those of a head."""
+    """A mask (h, w) of a silhouette without what the drawn head replaces. cells: the mask of the parts of a head."""
     size = float(np.sqrt(shape.sum() / 255)) / window.scale
     is_close_up = head.radius > max(0.12 * size, _CLOSE_UP * min(grid))
     above = _above_shoulders(head, direction(complex(*head[3:5])), window)
     # The parts take raised arms for hair.
     window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
-    shape = cv2.subtract(shape, cv2.min(parts, above))
+    shape = cv2.subtract(shape, cv2.min(cells, above))
     if pose.sides or head.eyes < 0 or head.down_y <= 0.8 or not is_close_up:
         return shape
     # Beside an upright face in close-up is hair, a seat or somebody else, unless it leads to a hand.

@@ -10,7 +10,7 @@ import numpy as np
 from .._core.types import BODY_PARTS, Mask, Silhouette, UInt8Array
 from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import Head
-from ..scene.scene import Box, Detection, intersection, slices, whole
+from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
 from .layers import Stroke, Window, blurred, direction
 
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
@@ -20,7 +20,7 @@ _SLIMMEST, _WIDEST = (1.7, 1.5, 0.9), (2.6, 2.6, 7.0)  # half their width there
 _REACH, _ROUNDING = 2.6, 0.4  # the length of an upper arm, and the blur of an outline without joints
 _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
 _SLACK = 14.0  # by which somebody who lies or bends may be wider
-_LEGS = 6.0, 10.0  # areas of legs between which they cease to be hidden
+_LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they cease to count as hidden
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
 # root of its area, and its share of the silhouette.
 _FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
@@ -29,7 +29,7 @@ _FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
 def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:
     """Somebody whose trunk and legs go on behind others. Their figures are slimmer than they are, and leave gaps."""
     nearer, trunk = [*nearer], (person.parts == _TORSO) & (person.shares > 0.5)
-    if not (any(intersection(each.box, person.box) for each in nearer) and trunk.any()):
+    if not (nearer and trunk.any()):
         return person
     outlines = cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
     hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(max(outlines, key=cv2.contourArea)), _TORSO)
@@ -47,7 +47,8 @@ def _standing(person: Silhouette, head: Head, trunk: Mask) -> tuple[Box, UInt8Ar
     if not (certainty := certainty * np.interp(len(rows) / head.radius**2, (0.5, 1.5), (0, 1))):
         return None
     top, radius = complex(head.x + down.real / 2, head.y), head.radius
-    body = Stroke([top + 1j * radius * each for each in _DEPTHS], [radius * certainty * each for each in _SLIMMEST])
+    spine = [top + 1j * radius * (_DEPTHS[0] + certainty * (each - _DEPTHS[0])) for each in _DEPTHS]
+    body = Stroke(spine, [radius * certainty * each for each in _SLIMMEST])
     corners = np.array([top.real - 2 * radius, top.imag, top.real + 2 * radius, top.imag + (_DEPTHS[2] + 1) * radius])
     left, upper, right, lower = np.r_[np.minimum(corners, person.box)[:2], np.maximum(corners, person.box)[2:]].tolist()
     box = intersection((int(left), int(upper), int(right), int(lower)), whole(person.grid)) or person.box
@@ -58,10 +59,13 @@ def _standing(person: Silhouette, head: Head, trunk: Mask) -> tuple[Box, UInt8Ar
 
 def _with_hidden(person: Silhouette, box: Box, more: UInt8Array, nearer: Sequence[Silhouette]) -> Silhouette:
     """Somebody with further parts (h, w) in a box around their own, as far as nearer people hide these."""
-    shares, parts = np.zeros(more.shape, np.float32), np.zeros_like(more)
+    others = [Detection(*each.box[:2], each.parts, 0).within(box) for each in nearer if intersection(each.box, box)]
+    if not others or (hidden := cropped(more * dilate(np.any(others, 0), 2), box, 0)) is None:
+        return person
+    box = united(Detection(*person.box[:2], person.parts, 0), hidden).box
+    shares, parts = np.zeros((more := hidden.within(box)).shape, np.float32), np.zeros_like(more)
     shares[slices(person.box, box)], parts[slices(person.box, box)] = person.shares, person.parts
-    others = np.any([Detection(*each.box[:2], each.parts, 0).within(box) for each in nearer], 0)
-    is_new = (more > 0) & dilate(others, 2) & (shares < 1)
+    is_new = (more > 0) & (shares < 1)
     return person._replace(box=box, shares=np.maximum(shares, is_new), parts=np.where(is_new, more, parts))
 
 
@@ -79,7 +83,7 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     loose = missed_limbs(shape, (shape > 127) & (envelope < 128), envelope, _REACH * radius * window.scale)
     # A head that is too large would melt arms and legs.
     sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * cv2.countNonZero(shape) ** 0.5)
-    return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), shape & loose)
+    return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
 
 
 def rounded(shape: UInt8Array, sigma: float) -> UInt8Array:

@@ -256,14 +256,15 @@ class Selection:
             others = (each for each in _views(people) if each.number or not each.is_assumed)
             kept |= cells_of(map(Detection.as_drawn, seen), grid, HEAD) & ~cells_of(others, grid, _ALL)
         what = np.zeros(grid, np.uint8)
-        versions = [each for person in people for each in person.with_doubted()]
-        if "hand" in self.labels and len(parts) < len(BODY_PARTS):
-            versions += (each for person in people for each in person.from_either_side())
-        silhouettes = [found for each in versions if (found := each.silhouette(grid, parts)) is not None]
+        silhouettes = _silhouettes((each for person in people for each in person.with_doubted()), grid, parts)
+        possible = [*silhouettes]
         if len(parts) < len(BODY_PARTS):  # landmarks add to single parts
-            covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in silhouettes), grid, parts, margin)
-        for each in silhouettes:
+            sides = (each for person in people if "hand" in self.labels for each in person.from_either_side())
+            possible += _silhouettes(sides, grid, parts)
+            covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in possible), grid, parts, margin)
+        for each in possible:
             cover_landmarks(covered, each)
+        for each in silhouettes:
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
         for label, cells in self._things(hidden, grid):
             what[cells & (what == 0)] = (
@@ -298,6 +299,10 @@ class Selection:
 
 def _views(subjects: Iterable[Subject]) -> Iterator[Detection]:
     return (view for subject in subjects for view in subject.views)
+
+
+def _silhouettes(people: Iterable[Subject], grid: tuple[int, int], parts: Collection[int]) -> list[Silhouette]:
+    return [found for each in people if (found := each.silhouette(grid, parts)) is not None]
 
 
 def _held_in(frame: SceneFrame, size: tuple[int, int]) -> Mask:

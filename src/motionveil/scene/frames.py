@@ -71,9 +71,9 @@ class Subject:
             yield replace(self, views=views)
 
     def from_either_side(self) -> Iterator[Subject]:
-        """Yield copies that are not drawn, each with the landmarks of one view. Fingers may be in either place."""
+        """Yield copies as if only one of two views had landmarks. Fingers need not be halfway between their places."""
         for own in self.views if all(view.hands for view in self.views) and len(self.views) > 1 else ():
-            views = [replace(view, number=0).with_landmarks_of(own if view is own else None) for view in self.views]
+            views = [view.with_landmarks_of(own if view is own else None) for view in self.views]
             yield from replace(self, views=views).with_doubted()
 
     def silhouette(self, grid: tuple[int, int], parts: Collection[int]) -> Silhouette | None:
