@@ -366,7 +366,8 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
     for side in (each for each in pose.sides if each.opacity or each.sleeve > 0.1):
         shoulder, elbow = side.arm[:2]
         add([0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.sleeve)
-        add([shoulder, elbow], (0.2, 0.17), outfit.top)
+        # Without a forearm, the shadow stays open. A round end would look like a breast.
+        add([shoulder, elbow, elbow + 0.3 * (1 - side.opacity) * (elbow - shoulder)], (0.2, 0.17, 0.17), outfit.top)
     window.paint(colours, strokes)
 
 
