@@ -13,7 +13,7 @@ from motionveil.rendering.layers import lay
 from motionveil.rendering.outlines import continued_behind
 from motionveil.rendering.selection import Selection, Where, _Choice
 from motionveil.scene.frames import SceneFrame, Subject
-from motionveil.scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, WRIST, Head
+from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, WRIST, Head
 from motionveil.scene.scene import FRINGE, HEAD, Detection
 
 from ..analysis.test_persistence import walker
@@ -44,12 +44,12 @@ def test_a_trunk_goes_on_behind_somebody_else_but_not_behind_a_thing() -> None:
     assert continued_behind(behind, [nearer]).shares[[30, 70], 20].tolist() == [1, 0]
 
 
-def drawn(detection: Detection) -> np.ndarray:
-    """A blue figure on black."""
+def drawn(detection: Detection, trousers: tuple[int, int, int] = (0, 0, 200)) -> np.ndarray:
+    """A figure with a blue top, on black."""
     person, picture = Subject([detection], [1.0]).silhouette(GRID, range(1, FRINGE)), np.zeros((*GRID, 3), np.uint8)
     assert person is not None
     (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0)
-    for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1):
+    for layer in layers_of(person, [], Outfit((0, 0, 200), trousers), cloth, Heads(), 1):
         lay(picture, 1, layer)
     return picture
 
@@ -115,5 +115,20 @@ def test_a_figure_without_joints_keeps_its_arms_but_not_the_shoulder_of_a_neighb
 
 def test_a_thin_arm_survives_the_rounding() -> None:
     person = bust()
-    person.cells[40:46, 100:150] = 1 + BODY_PARTS.index("arm")
+    person.cells[41:46, 100:150] = 1 + BODY_PARTS.index("arm")
     assert drawn(person)[63, 160].any()
+
+
+def test_a_shoulder_wears_no_trousers() -> None:
+    person = bust()
+    person.cells[22:45, 60:100] = 1 + BODY_PARTS.index("leg")
+    assert drawn(person, trousers=(0, 200, 0))[55, 88].argmax() == 2
+
+
+def test_a_sleeve_without_a_forearm_has_no_round_end() -> None:
+    def below_elbow(confidence: float) -> float:
+        keypoints = np.array(walker(wrist=0).keypoints)
+        keypoints[0, :2], keypoints[ELBOW, :3] = (70, 45), (70, 75, confidence)
+        return float(drawn(replace(walker(), keypoints=keypoints))[79:83, 69:72, 2].mean())
+
+    assert below_elbow(1) > 0.95 * below_elbow(0)
