@@ -47,12 +47,13 @@ def test_legs_beside_a_small_hand_are_no_hand(size: float, part: int) -> None:
     assert (numbered(last, resolve(summaries, Tuning()), Tuning()).detections[0].as_drawn().cells == part).all()
 
 
-def test_legs_that_are_missed_for_a_moment_stay_covered_though_they_move() -> None:
-    people = [replace(person(), cells=person().cells[: 40 if index == 5 else 100]) for index in range(11)]
+@pytest.mark.parametrize("rows", [40, 80])
+def test_legs_that_are_missed_for_a_moment_stay_covered_though_they_move(rows: int) -> None:
+    people = [replace(person(), cells=person().cells[: rows if index == 5 else 100]) for index in range(11)]
     keyframes = [replace(each, changed=~each.changed) for each in keyframes_of(people)]
     (steadied,) = [*smoothed(keyframes, Tuning())][5].detections
     assert np.count_nonzero(steadied.cells) == 100 * 60
-    assert steadied.silhouette.sum() == 40 * 60
+    assert steadied.silhouette.sum() == rows * 60
 
 
 @pytest.mark.parametrize(("step", "group", "vagueness"), [(0, None, 0.8), (40, None, 1), (40, BODY, 0)])

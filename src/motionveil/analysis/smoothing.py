@@ -265,10 +265,14 @@ def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection
 
 
 def _with_whole_cover(person: Detection, track: Sequence[tuple[float, Detection]]) -> Detection:
-    """Nobody shrinks for a moment. If much more of somebody is found before and after, that stays covered."""
+    """Nobody shrinks for a moment. What is theirs just before and after stays covered; all of it, if it is far more."""
     least = _SHRUNK * np.count_nonzero(person.cells)
     larger = [(time, each) for time, each in track if not each.is_assumed and np.count_nonzero(each.cells) > least]
-    more = (replace(each.as_fringe(), score=0) for each in _nearest(larger) if not person.is_assumed)
+    more = [replace(each.as_fringe(), score=0) for each in _nearest(larger) if not person.is_assumed]
+    if (around := _nearest([each for each in track if not each[1].is_assumed])) and not person.is_assumed:
+        one, two = around
+        shared = cropped((one.silhouette & two.silhouette_in(one.box)) * np.uint8(FRINGE), one.box, 0)
+        person = united(person, shared or person)
     return reduce(united, more, person)
 
 
