@@ -40,8 +40,8 @@ def separated(
                 pair = _divided(expected[key], found, expected, tuning)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
                 if pair and key not in fragments and _is_sliver(*pair.values()):
-                    pair[key] = replace(pair[key], is_glimpse=True)
-                    whole = {host: found[host] for host in pair if host != key} | whole
+                    # The host stays whole. Otherwise the sliver would ride along with them, and grow.
+                    pair = {key: replace(pair[key], is_glimpse=True)}
                 found |= pair
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))

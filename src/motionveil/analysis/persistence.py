@@ -369,7 +369,7 @@ def _is_flipped(track: Sequence[_Witness], index: int) -> bool:
 
     now, sides = track[index], (track[:index][::-1], track[index + 1 :])
     near = (next((each for each in side if each.person.has_joints), now) for side in sides)
-    return all(abs(each.time - now.time) < INSTANT and trunk(each) @ trunk(now) < 0 for each in near)
+    return all(abs(each.time - now.time) < 2 * INSTANT and trunk(each) @ trunk(now) < 0 for each in near)
 
 
 def _for_head(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:

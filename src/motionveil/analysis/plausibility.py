@@ -109,10 +109,27 @@ def with_outstanding_head(person: Detection) -> Detection:
 
 def _in_one_piece(person: Detection) -> Detection:
     """A head sits on its shoulders."""
+    return without_joints(person) if _neck_of(person) > _NECK else person
+
+
+def with_fitting_joints(keyframe: Keyframe) -> Keyframe:
+    """Once smoothing has put heads in their places, joints that do not lead to them are covered, but not drawn."""
+
+    def checked(person: Detection) -> Detection:
+        if _neck_of(person) <= _NECK:
+            return person
+        hands = np.array(person.keypoints)
+        hands[BODY] = 0
+        return replace(person.drawn_with(hands), keypoints=hands if hands.any() else None)
+
+    return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+
+
+def _neck_of(person: Detection) -> float:
+    """The distance from a head to between its shoulders, in its radii; 0 unless both are known."""
     if person.keypoints is None or person.head is None or not person.has_joints:
-        return person
-    neck = person.keypoints[SHOULDER : SHOULDER + 2, :2].mean(0) - person.head[:2]
-    return without_joints(person) if np.linalg.norm(neck) > _NECK * Head(*person.head).radius else person
+        return 0.0
+    return float(np.linalg.norm(person.keypoints[SHOULDER:ELBOW, :2].mean(0) - person.head[:2]) / person.head[2])
 
 
 def _with_free_face(person: Detection) -> Detection:

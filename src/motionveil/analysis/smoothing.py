@@ -29,9 +29,10 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .context import with_context
+from .enclosure import without_enclosed
 from .fingers import with_lasting_fingers
 from .persistence import persistent, unblinking, with_lasting_limbs
-from .plausibility import has_face, plausible, share_under, with_heads_apart
+from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
 from .turns import turned
 from .votes import voted
@@ -72,9 +73,10 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
-    keyframes = unblinking(starmap(_smoothed, with_context(keyframes, seconds)), tuning)
+    keyframes = unblinking(map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds))), tuning)
     windows = with_context(_with_jumps(with_lasting_limbs(voted(keyframes), tuning)), _VAGUE_SECONDS)
-    return (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
+    keyframes = (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
+    return without_enclosed(keyframes)
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

@@ -18,6 +18,7 @@ _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a 
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
 _STEP = 5  # cells between the samples of its maps, until a flow has its own
 _SETTLING = 0.25  # seconds over which a waist and sleeves are averaged
+_FULL = 0.45, 0.6  # shares of the frame between which somebody comes to fill it
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 
 
@@ -39,6 +40,11 @@ def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
     return levels
 
 
+def _trust_in_parts(person: Silhouette) -> float:
+    """From 1 to 0 as somebody fills the frame. So near, an arm passes for a leg, and bulges for arms."""
+    return float(np.interp(person.shares.sum() / np.prod(person.grid), _FULL, (1, 0)))
+
+
 class Waist(NamedTuple):
     """What the parts of a silhouette say of its trousers. Places are x + iy, in cells.
 
@@ -58,7 +64,8 @@ class Waist(NamedTuple):
         top, legs = (cv2.moments(person.shares * ((person.parts == _LEG) == each)) for each in (False, True))
         above, below = (complex(each["m10"], each["m01"]) / (each["m00"] or 1) for each in (top, legs))
         share = legs["m00"] / (top["m00"] + legs["m00"] or 1)
-        return cls(complex(*person.box[:2]) + above + share * (below - above), share, below - above)
+        centre = complex(*person.box[:2]) + above + share * (below - above)
+        return cls(centre, share * _trust_in_parts(person), below - above)
 
     @property
     def middle(self) -> complex:
@@ -92,7 +99,7 @@ class Cloth:
         offsets = warped(cv2.resize(self._offsets, flow.shape[1::-1]), flow) + cv2.multiply(flow, (1 / x, 1 / y, 0, 0))
         matrix = np.array([[x, 0, x * person.box[0]], [0, y, y * person.box[1]]])
         weights = cv2.warpAffine(person.shares, matrix, flow.shape[1::-1])
-        arms = has_values(person.parts, (_HAND, _ARM)) * person.shares
+        arms = has_values(person.parts, (_HAND, _ARM)) * person.shares * np.float32(_trust_in_parts(person))
         arms = cv2.warpAffine(blurred(arms, 0.5 / x), matrix, flow.shape[1::-1])
         self._arms = arms + np.float32(memory) * (warped(cv2.resize(self._arms, flow.shape[1::-1]), flow) - arms)
         mean = cv2.mean(offsets, (weights > 0.5).view(np.uint8) if weights.max() > 0.5 else None)

@@ -8,8 +8,10 @@ import numpy as np
 
 from .._core.types import Silhouette
 from ..scene.keypoints import BODY, Head
+from ..scene.scene import intersection
 
 _SECONDS = 0.8  # over which it is averaged
+_DISTANT = 3.5  # ratio of the roots of two areas from which the smaller person is much farther away
 
 
 class DepthOrder:
@@ -25,7 +27,13 @@ class DepthOrder:
         now = {each.number: _nearness(each) for each in people}
         self._nearness = {key: each + memory * (self._nearness.get(key, each) - each) for key, each in now.items()}
         self._time = time
-        return sorted(people, key=lambda each: self._nearness[each.number])
+        return sorted(people, key=lambda each: (not _is_distant(each, people), self._nearness[each.number]))
+
+
+def _is_distant(person: Silhouette, people: Iterable[Silhouette]) -> bool:
+    """Whether somebody with a head is far behind another whom they overlap. A baby in arms is larger than that."""
+    others = (each for each in people if person.head is not None and intersection(each.box, person.box))
+    return any(each.shares.sum() > _DISTANT**2 * person.shares.sum() for each in others)
 
 
 def _nearness(person: Silhouette) -> float:

@@ -40,7 +40,7 @@ from .cloth import Cloth, Waist
 from .hands import Mitten, as_points, guessed_forearm, in_sleeve, merging, strokes_of
 from .heads import HAIR, SKIN, Heads
 from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
-from .outlines import fitted_to_head, missed_limbs, rounded
+from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded
 from .trousers import add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -55,6 +55,7 @@ _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short si
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _DISTANT = 24  # height in cells below which a head is less than three cells wide
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
+_CALM = 0.06  # more of it for a wholly vague shape without a head, relative to the root of its area
 _CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
@@ -238,11 +239,11 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
         if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
             hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
         colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
-    sigma = max(0.6, (0.014 if pose.sides else 0.025) * size)
+    sigma = max(0.6, (0.014 if pose.sides else 0.025 + _CALM * person.vagueness * (pose.head is None)) * size)
     shape = _without_holes(shape, 0.02 * size**2)
     if lacks_legs:
         part_legs(shape, colours, cloth.waist, window)
-    shape = _without_crumbs(blurred(shape, sigma), 0.05 * size**2)
+    shape = blurred(in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size), 0)
     if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     light = _light(shape, pose, cloth, window)

@@ -25,6 +25,8 @@ _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they 
 # root of its area, and its share of the silhouette.
 _FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
 
+_BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
+
 
 def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhouette:
     """Somebody whose trunk and legs go on behind others. Their figures are slimmer than they are, and leave gaps."""
@@ -90,6 +92,25 @@ def rounded(shape: UInt8Array, sigma: float) -> UInt8Array:
     """A mask (h, w) without bumps and notches of about this size in pixels."""
     soft = blurred(shape, sigma)
     return np.asarray(cv2.addWeighted(soft, 4, soft, 0, -3 * 128))
+
+
+def in_one_piece(shape: UInt8Array, size: float) -> UInt8Array:
+    """A mask (h, w) whose pieces are joined to the largest, if that is near. size: the root of its area.
+
+    Silhouettes lack a fast shin or a thin wrist, and the foot or the hand would float.
+    """
+    pieces = components(shape > 127)
+    if pieces.max() < 2:
+        return shape
+    is_body = pieces == 1 + np.bincount(pieces.ravel())[1:].argmax()
+    distances, body = distance_transform(~is_body), np.argwhere(is_body) @ (1j, 1)
+    strokes = []
+    for piece in (pieces == each for each in np.unique(pieces[~is_body & (shape > 127)])):
+        gap, _, place, _ = cv2.minMaxLoc(distances, piece.view(np.uint8))
+        radius = min(0.3 * float(piece.sum()) ** 0.5, _BRIDGE * size) * float(np.interp(gap / size, _GAP, (1, 0)))
+        start, end = complex(*place), complex(body[abs(body - complex(*place)).argmin()])
+        strokes += [Stroke([start, end], [radius] * 2)] * (radius > 1)
+    return Window(0, 1, (shape.shape[0], shape.shape[1])).paint(shape, strokes)
 
 
 def missed_limbs(shape: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float) -> UInt8Array:

@@ -1,0 +1,54 @@
+"""A shape without head or limbs, whose outline is largely that of other people, gets no figure. It stays covered.
+
+Such a shape is the dark gap between heads, or a glimpse of somebody behind them. Drawn, it would look like neither.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from ..imaging import dilate
+from ..scene.scene import Detection, Keyframe, intersection
+from .context import with_context
+from .votes.voters import is_drawn
+
+_SECONDS = 3.0  # before and after, over which a track is judged
+_RIM, _ENCLOSED = 3, 0.35  # cells around a silhouette, and the mean share of them from which others enclose it
+
+
+class _Measured(NamedTuple):
+    time: float
+    keyframe: Keyframe
+    shares: dict[int, float]  # by track, see `_enclosure`
+
+
+def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Yield keyframes in which enclosed shapes are glimpses. Whoever has landmarks at a time near by is none."""
+    for now, near in with_context(map(_measured, keyframes), _SECONDS):
+        shares = {key: np.array([each.shares[key] for each in near if key in each.shares]) for key in now.shares}
+        enclosed = {key for key, each in shares.items() if each.min() >= 0 and each.mean() > _ENCLOSED}
+        people = (
+            replace(each, is_glimpse=True) if each.track in enclosed else each for each in now.keyframe.detections
+        )
+        yield replace(now.keyframe, detections=tuple(people))
+
+
+def _measured(keyframe: Keyframe) -> _Measured:
+    people = [*filter(is_drawn, keyframe.detections)]
+    known = [each for each in people if each.head is not None or each.keypoints is not None]
+    shares = {each.track: -1.0 if each in known else _enclosure(each, known) for each in people}
+    return _Measured(keyframe.time, keyframe, shares)
+
+
+def _enclosure(person: Detection, others: Sequence[Detection]) -> float:
+    """The share of the rim of a silhouette that lies on others."""
+    left, top, right, bottom = person.box
+    box = left - _RIM, top - _RIM, right + _RIM, bottom + _RIM
+    own = person.silhouette_in(box)
+    rim = dilate(own, _RIM) & ~own
+    theirs = [each.silhouette_in(box)[rim] for each in others if intersection(each.box, box)]
+    return float(np.any(theirs, 0).sum() / max(1, rim.sum()))
