@@ -60,6 +60,7 @@ _CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
+_BEFORE = 0.3, 0.45  # the same for an upper arm before the shoulders, between which it comes to hide the head
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the most that a silhouette adds to these
 
@@ -83,6 +84,7 @@ class _Side(NamedTuple):
         seen: How many of them were seen, from the hip.
         hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
         sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
+        nearness: From 0 to 1, how clearly it is nearer than the head.
     """
 
     arm: list[complex]
@@ -93,6 +95,7 @@ class _Side(NamedTuple):
     seen: int
     hidden: float
     sleeve: float
+    nearness: float
 
 
 class _Pose(NamedTuple):
@@ -129,6 +132,7 @@ def layers_of(
     yield (body := _body(person, pose, outfit, cloth, scale))
     if head is not None:
         yield heads.layer(head, scale)
+        yield from (each for side in pose.sides for each in _sleeve_before(head, side, pose, outfit.top, scale))
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
         _, elbow, wrist, _ = side.arm
         forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
@@ -178,7 +182,19 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     depth = (keypoints[WRIST + side, 3] - keypoints[SHOULDER:ELBOW, 3].mean()) / reach
     leg, hidden = [at[each // 2] for each in joints], (1 - shaped) * float(np.interp(depth, _BEHIND, (0, 1)))
     sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
-    return _Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve)
+    lead = (keypoints[SHOULDER:ELBOW, 3].mean() - keypoints[[SHOULDER + side, ELBOW + side], 3].max()) / reach
+    nearness = float(np.interp(lead, _BEFORE, (0, 1)))
+    return _Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness)
+
+
+def _sleeve_before(head: Head, side: _Side, pose: _Pose, top: Colour, scale: float) -> Iterator[Layer]:
+    """Yield a raised upper arm if it passes in front of a head. Behind that, it would seem to grow out of it."""
+    (shoulder, elbow), centre = side.arm[:2], complex(head.x, head.y)
+    distance = np.abs(np.linspace(shoulder, elbow, 8)[3:] - centre).min() / head.radius
+    if opacity := side.opacity * side.nearness * float(np.interp(distance, (0.9, 1.3), (1, 0))):
+        layer = limbs([[pose.stroke([shoulder, elbow], (0.18, 0.17))]], top, scale, (24, 72))
+        fading = np.interp(np.hypot(*layer.window.offsets(centre)) / head.radius, (1.7, 2.4), (1, 0))
+        yield layer._replace(opacity=opacity, fading=fading.astype(np.float32))
 
 
 def _under_sleeve(layer: Layer, side: _Side, reach: float) -> Layer:
