@@ -349,15 +349,16 @@ def _without_twitch(head: Head, track: Sequence[_Witness], index: int) -> Head:
 
 
 def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head:
-    """A head that is in one place just before and after stays there, unless its body leaves too."""
+    """A head does not leap from its way for an instant, unless its body does too."""
     near = [each for each in track[max(0, index - 1) : index + 2] if each.person.head is not None]
     if len(near) < 3 or near[2].time - near[0].time > 2 * INSTANT:
         return head
     places = np.array([_head_of(each)[:2] for each in near])
     for one, now, two in (places / head.radius, (places - [each.centre for each in near]) / head.radius):
-        if not np.hypot(*(one - two)) < _LEAP < min(np.hypot(*(now - one)), np.hypot(*(now - two))):
+        if not max(np.hypot(*(one - two)), _LEAP) < min(np.hypot(*(now - one)), np.hypot(*(now - two))):
             return head
-    return Head._make([*places[::2].mean(0).tolist(), *head[2:]])
+    x, y = (float(np.interp(near[1].time, [near[0].time, near[2].time], each)) for each in places[::2].T)
+    return head._replace(x=x, y=y)
 
 
 def _is_flipped(track: Sequence[_Witness], index: int) -> bool:
