@@ -14,6 +14,7 @@ import numpy as np
 
 import motionveil
 from motionveil import drawing
+from motionveil.cli import signals
 from motionveil.cli.bars import ProgressBar
 from motionveil.selective.method import TemplateSaliency, saliency_maps
 
@@ -66,8 +67,12 @@ def main(source: Path) -> None:
 
 
 if __name__ == "__main__":
-    try:
-        main(Path(sys.argv[1]))
-    except motionveil.MotionveilError as error:
-        print(f"motionveil: error: {error}", file=sys.stderr)
-        sys.exit(2)
+    with signals.handle_signals():
+        try:
+            signals.raise_interrupts()
+            main(Path(sys.argv[1]))
+        except KeyboardInterrupt:
+            signals.exit_if_interrupted(signals.report_interrupt())
+        except motionveil.MotionveilError as error:
+            print(f"motionveil: error: {error}", file=sys.stderr)
+            sys.exit(2)

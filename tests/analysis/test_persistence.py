@@ -347,3 +347,17 @@ def test_a_leg_that_the_last_pass_drops_stays_covered() -> None:
     found = [*with_lasting_limbs(keyframes_of(people), Tuning())][7].detections[0]
     assert np.array(found.keypoints)[KNEE, 2] < VISIBLE
     assert np.array_equal(np.array(found.doubted), np.array(walker().keypoints))
+
+
+def test_a_head_does_not_leap_from_the_way_of_somebody_who_walks() -> None:
+    heads = [np.array(Head(70 + 5 * n, 57 if n == 10 else 32, 10, 0, 1, 0, 0, -1), np.float32) for n in range(21)]
+    people = [replace(walker(left=5 * n), head=each) for n, each in enumerate(heads)]
+    assert np.allclose(np.array([*unblinking(keyframes_of(people), Tuning())][10].detections[0].head)[:2], (120, 32))
+
+
+def test_nobody_turns_over_between_gaps_in_their_joints() -> None:
+    people = [replace(walker(), cells=np.full((140, 60), TORSO + 1, np.uint8)) for _ in range(31)]
+    assert people[15].keypoints is not None
+    people[15].keypoints[HIP : HIP + 2, 1] = 0
+    people[16:20] = [replace(each, keypoints=None) for each in people[16:20]]
+    assert {np.array(each.keypoints)[HIP, 1] for each in decided(people) if each.has_joints} == {100}

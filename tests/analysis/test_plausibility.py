@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.merging import separated
-from motionveil.analysis.plausibility import plausible, with_heads_apart
+from motionveil.analysis.plausibility import plausible, with_fitting_joints, with_heads_apart
 from motionveil.analysis.refinement import Summary, summarise
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
@@ -103,3 +103,18 @@ def test_legs_that_are_taken_for_a_hand_once_do_not_become_one() -> None:
     summaries = dict[int, Summary]()
     list(summarise(keyframes_of([*[legs] * 5, hand]), summaries, Tuning()))
     assert summaries[1].handedness < 0
+
+
+def test_a_sliver_does_not_ride_along_with_its_host() -> None:
+    body = replace(standing(), keypoints=None, head=None)
+    lost = replace(body, cells=body.cells[:, :5], track=2)
+    first, *others = keyframes_of([replace(body, left=body.left + 5, cells=body.cells[:, 5:]), *[body] * 3])
+    keyframes = separated([replace(first, detections=(*first.detections, lost)), *others], Tuning())
+    assert [len(each.detections) for each in keyframes] == [2, 2, 1, 1]
+
+
+@pytest.mark.parametrize(("head_y", "fits"), [(12, True), (-10, False)])
+def test_joints_that_do_not_lead_to_the_smoothed_head_are_only_covered(head_y: float, fits: bool) -> None:
+    (person,) = with_fitting_joints(*keyframes_of([before := standing(head_y=head_y)])).detections
+    assert (person.has_joints, len(person.hands), person.head is before.head) == (fits, 1, True)
+    assert np.array_equal(np.array(person.keypoints if fits else person.doubted), np.array(before.keypoints))

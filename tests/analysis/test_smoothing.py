@@ -116,3 +116,18 @@ def test_a_steady_shape_that_is_certain_stays_sharp() -> None:
 def test_a_figure_does_not_vanish_for_an_instant(length: int, *, is_drawn: bool) -> None:
     people = [replace(person(), number=1, is_glimpse=8 <= index < 8 + length) for index in range(24)]
     assert [*smoothed(keyframes_of(people), Tuning())][8].detections[0].is_glimpse != is_drawn
+
+
+@pytest.mark.parametrize(
+    ("lefts", "has_head", "is_drawn"), [((0, 80), False, False), ((140,), False, True), ((0, 80), True, True)]
+)
+def test_the_gap_between_heads_is_covered_but_not_drawn(lefts: tuple[int, ...], has_head: bool, is_drawn: bool) -> None:
+    def at(left: int, track: int, *, has_head: bool) -> Detection:
+        head = np.array(Head(left + 20, 55, 10, 0, 1, 0, 0, -1, 0.5), np.float32)
+        return replace(person(width=40), left=left, track=track, number=track, head=head if has_head else None)
+
+    people = at(40, 1, has_head=has_head), *(at(left, 2 + n, has_head=True) for n, left in enumerate(lefts))
+    keyframes = [replace(each, detections=people) for each in keyframes_of([person()] * 11)]
+    shape, *others = [*smoothed(keyframes, Tuning())][5].detections
+    assert (shape.is_glimpse, any(each.is_glimpse for each in others)) == (not is_drawn, False)
+    assert cells_of([shape], (200, 200), [TORSO])[40:140, 40:80].all()

@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 import pytest
 
+from motionveil._core.types import UInt8Array
 from motionveil.rendering.background import CleanPlate, fill, future_plates
 from motionveil.rendering.camera import View
 from motionveil.scene.scene import Detection, Keyframe
@@ -114,3 +115,27 @@ def test_a_ticker_is_not_taken_for_the_camera() -> None:
     frame[300:340] = cv2.resize(np.random.default_rng(0).integers(0, 255, (5, 80, 3), np.uint8), (640, 40))
     first, second = (View(np.roll(frame, shift, 1), np.zeros((360, 640), bool)) for shift in (0, 2))
     assert first.map_from(second, np.eye(3, dtype=np.float32)) is None
+
+
+def pan(frames: int, flow: float, *, has_captions: bool = False) -> UInt8Array:
+    """The last filling of a square on a rink, which has a dark mark under it and then moves by 5 pixels per frame."""
+    rink, hidden, plate = np.full((200, 400, 3), 200, np.uint8), np.zeros((200, 200), bool), CleanPlate()
+    rink[90:110, 100:120], hidden[70:130, 70:130] = 0, True
+    caption = cv2.resize(np.random.default_rng(0).integers(0, 255, (5, 25, 3), np.uint8), (200, 40))
+    for index in range(-15, frames):
+        frame = rink[:, 5 * max(index, 0) :][:, :200].copy()
+        if has_captions and index > 1:
+            frame[:40] = frame[-40:] = caption
+        flows = np.full((40, 40, 2), (flow / 5 * (index > 0), 0), np.float32)
+        filled = plate(frame, hidden & (index >= 0), flows, None, np.zeros((200, 200), np.uint8))
+    return np.asarray(filled[70:130, 70:130])
+
+
+def test_a_view_is_forgotten_once_the_camera_has_moved_far_without_being_measured() -> None:
+    """The mark leaves the cover after 10 frames, but the flow takes it only half as far."""
+    assert pan(3, 2.5).min() < 50
+    assert pan(13, 2.5).min() > 150
+
+
+def test_captions_do_not_halt_a_pan() -> None:
+    assert pan(13, 5, has_captions=True).min() > 150

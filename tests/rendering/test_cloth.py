@@ -68,10 +68,33 @@ def test_only_somebody_distant_gets_a_head_that_their_silhouette_lacks(height: i
     assert picture_of(parts)[8].any() == has_head
 
 
-def picture_of(*frames: UInt8Array) -> UInt8Array:
+@pytest.mark.parametrize(("side", "is_plain"), [(120, False), (180, True)])
+def test_a_shape_that_fills_the_frame_has_neither_trousers_nor_bulges(side: int, is_plain: bool) -> None:
+    plain = np.full((side, side), TORSO, np.uint8)
+    for part in (ARM, LEG):
+        parts = plain.copy()
+        parts[side // 2 : -10, 10:-10] = part
+        assert (np.abs(picture_of(parts).astype(int) - picture_of(plain)).max() <= 1) == is_plain
+
+
+@pytest.mark.parametrize(("gap", "is_joined"), [(8, True), (40, False)])
+def test_a_foot_that_has_come_off_is_joined_to_its_leg(gap: int, is_joined: bool) -> None:
+    parts = np.zeros((190, 80), np.uint8)
+    parts[5:105, 10:70] = parts[105 + gap : 135 + gap, 25:55] = TORSO
+    assert picture_of(parts)[105 : 105 + gap].any((1, 2)).all() == is_joined
+
+
+@pytest.mark.parametrize(("vagueness", "has_tendril"), [(0.0, True), (1.0, False)])
+def test_a_vague_shape_has_no_tendrils(vagueness: float, has_tendril: bool) -> None:
+    parts = np.zeros((170, 120), np.uint8)
+    parts[10:110, 10:110] = parts[110:160, 55:65] = TORSO
+    assert picture_of(parts, vagueness=vagueness)[140].any() == has_tendril
+
+
+def picture_of(*frames: UInt8Array, vagueness: float = 0.0) -> UInt8Array:
     """The last picture of a figure with these parts, a red top and blue trousers."""
     shapes = ((1, (0, 0, *each.shape[::-1]), (200, 200), (each > 0).astype(np.float32), each) for each in frames)
-    people = [Silhouette._make([*each, None, None, 0.0]) for each in shapes]
+    people = [Silhouette._make([*each, None, None, vagueness]) for each in shapes]
     cloth, picture = Cloth(draw_texture(np.random.default_rng(0)), people[0]), np.zeros((200, 200, 3), np.uint8)
     for index, person in enumerate(people):
         cloth.advance(person, np.zeros((100, 100, 2), np.float32), index / 25)

@@ -25,3 +25,12 @@ def test_the_order_changes_only_if_the_evidence_lasts(frames: int, front: int) -
 
 def test_joints_count_more_than_the_place_in_the_frame() -> None:
     assert DepthOrder()([person(1, 60), person(2, 100, has_joints=False)], 0.0)[-1].number == 1
+
+
+@pytest.mark.parametrize(("side", "front"), [(10, 2), (25, 1)])
+def test_somebody_distant_is_behind_legs_without_joints_but_a_baby_is_not(side: int, front: int) -> None:
+    def square(person: Silhouette, side: int) -> Silhouette:
+        return person._replace(box=(0, 0, side, side), shares=np.ones((side, side), np.float32))
+
+    small = square(person(1, 100), side)._replace(head=np.ones(10, np.float32))
+    assert DepthOrder()([small, square(person(2, 100, has_joints=False), 70)], 0.0)[-1].number == front

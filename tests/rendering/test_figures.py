@@ -163,3 +163,13 @@ def test_fingers_open_gradually_out_of_a_mitten() -> None:
     steps = [(one != two).sum() for one, two in pairwise(skins)]
     assert 0 < steps[0] < 0.3 * (skins[0] != skins[-1]).sum()
     assert steps[-1] == 0
+
+
+@pytest.mark.parametrize(("depth", "is_in_front"), [(-30, True), (30, False)])
+def test_a_raised_arm_hides_the_head_only_if_it_is_nearer(depth: float, is_in_front: bool) -> None:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[:22] = 100, 170, 0, 0
+    keypoints[:ELBOW], keypoints[ELBOW:HIP:2] = [(100, 110, 1, depth), (100, 110, 1, -depth)], (100, 25, 1, depth)
+    keypoints[ELBOW, 1] = 65
+    red, _, blue = block("torso", keypoints, Head(100, 82, 14, 0, 1, 0, 0, -1))[85, 100].tolist()
+    assert (blue > red) == is_in_front

@@ -34,6 +34,8 @@ _FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
 _LOOSE = 4.0  # cells of parallax up to which a later view still adds to a plate
 _SHEAR = 1.06  # ratio of the axes of a map from which it fits only the floor, and would tilt the walls
 _SLACK = 0.7  # cells by which a plate may lag behind the camera, as each move blurs it
+_PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which it cannot fall at once
+_ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after which a view is no longer in its place
 _RIM = 3  # cells around those silhouettes
 
 
@@ -163,6 +165,8 @@ class CleanPlate:
         self._last: tuple[UInt8Array, Mask] | None = None  # the last result, and what was filled in it
         self._leads = np.zeros((1, 1), np.float32)  # by square, in frames
         self._free = np.zeros((1, 1), np.uint8)  # by cell, in frames
+        self._drift = np.zeros((1, 1), np.float32)  # by cell, the guessed motion since it was last seen, in cells
+        self._speed = 0.0  # of the camera in the last frame, in cells
 
     def __call__(
         self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, what: UInt8Array
@@ -177,10 +181,12 @@ class CleanPlate:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
             self._view, self._last, self._free = View(image, hidden), None, np.zeros(hidden.shape, np.uint8)
             self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
+            self._drift, self._speed = np.zeros(hidden.shape, np.float32), 0.0
         else:
             motion = _camera_flow(flow, hidden)
             plate = self._moved(plate, View(image, hidden), _matrix(motion, hidden.shape))
             unseen = hidden | _moving(flow, motion, hidden.shape)  # what passes by is no background
+        self._drift *= hidden
         self._free = np.minimum(self._free + 1, _FREE_FRAMES) * ~imaging.dilate(what > 0, _RIM)
         is_new = imaging.dilate(imaging.resize_map(cv2.extractChannel(plate, 3), hidden.shape) < 255, 1)
         unseen = unseen | (is_new & (self._free < _FREE_FRAMES))
@@ -196,8 +202,12 @@ class CleanPlate:
     def _moved(self, plate: UInt8Array, view: View, guess: Float32Array) -> UInt8Array:
         """Move a plate, and all that is known of it, into a view. guess: see `View.map_from`."""
         measured, grid = self._view.map_from(view, guess) if self._view else None, self._free.shape
+        # On ice or a pitch, most corners are those of captions. These stand still, while the pan goes on.
+        pan = min(largest_shift(guess, grid), self._speed)
+        if measured is not None and pan > _PAN and largest_shift(measured, grid) < _HALT * pan:
+            measured = None
         matrix = guess if measured is None else measured
-        shift = largest_shift(matrix, grid)
+        shift = self._speed = largest_shift(matrix, grid)
         if measured is not None and shift < _SLACK:
             return plate
         self._view = view
@@ -209,7 +219,12 @@ class CleanPlate:
                 _warped(self._last[0], matrix, grid),
                 _warped(self._last[1] * np.uint8(255), matrix, grid) == 255,
             )
-        return _warped(plate, matrix, grid)
+        plate = _warped(plate, matrix, grid)
+        self._drift = _warped(self._drift, matrix, grid) + np.float32(shift if measured is None else 0)
+        # The rim of a cover is renewed in every frame, and would vouch for a ghost inside it.
+        if (is_adrift := self._drift > _ADRIFT * min(grid)).any():
+            plate[imaging.resize_map(is_adrift.view(np.uint8), plate.shape) > 0] = 0
+        return plate
 
     def _outvoted(self, image: UInt8Array, unseen: Mask, plate: UInt8Array) -> Mask:
         """Count the vote of an image. Returns the cells in which the plate differs from it, and still leads."""
