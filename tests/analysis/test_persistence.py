@@ -352,7 +352,9 @@ def test_a_leg_that_the_last_pass_drops_stays_covered() -> None:
 def test_a_head_does_not_leap_from_the_way_of_somebody_who_walks() -> None:
     heads = [np.array(Head(70 + 5 * n, 57 if n == 10 else 32, 10, 0, 1, 0, 0, -1), np.float32) for n in range(21)]
     people = [replace(walker(left=5 * n), head=each) for n, each in enumerate(heads)]
-    assert np.allclose(np.array([*unblinking(keyframes_of(people), Tuning())][10].detections[0].head)[:2], (120, 32))
+    (now,) = [*unblinking(keyframes_of(people), Tuning())][10].detections
+    assert np.allclose(np.array(now.head)[:2], (120, 32))
+    assert now.within((120, 57, 121, 58)).item() in HEAD  # they may have ducked
 
 
 def test_nobody_turns_over_between_gaps_in_their_joints() -> None:

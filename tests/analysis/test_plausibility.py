@@ -11,8 +11,8 @@ from motionveil.analysis.merging import separated
 from motionveil.analysis.plausibility import plausible, with_fitting_joints, with_heads_apart
 from motionveil.analysis.refinement import Summary, summarise
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, SHOULDER, Head
-from motionveil.scene.scene import HEAD, Detection
+from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, INDEX, KEYPOINTS, SHOULDER, WRIST, Head
+from motionveil.scene.scene import FRINGE, HEAD, Detection
 
 from .test_smoothing import HAND, TORSO, keyframes_of
 
@@ -105,16 +105,28 @@ def test_legs_that_are_taken_for_a_hand_once_do_not_become_one() -> None:
     assert summaries[1].handedness < 0
 
 
-def test_a_sliver_does_not_ride_along_with_its_host() -> None:
-    body = replace(standing(), keypoints=None, head=None)
-    lost = replace(body, cells=body.cells[:, :5], track=2)
-    first, *others = keyframes_of([replace(body, left=body.left + 5, cells=body.cells[:, 5:]), *[body] * 3])
-    keyframes = separated([replace(first, detections=(*first.detections, lost)), *others], Tuning())
-    assert [len(each.detections) for each in keyframes] == [2, 2, 1, 1]
-
-
 @pytest.mark.parametrize(("head_y", "fits"), [(12, True), (-10, False)])
 def test_joints_that_do_not_lead_to_the_smoothed_head_are_only_covered(head_y: float, fits: bool) -> None:
     (person,) = with_fitting_joints(*keyframes_of([before := standing(head_y=head_y)])).detections
     assert (person.has_joints, len(person.hands), person.head is before.head) == (fits, 1, True)
     assert np.array_equal(np.array(person.keypoints if fits else person.doubted), np.array(before.keypoints))
+
+
+def test_a_sliver_that_grows_stays_covered_and_gets_no_figure() -> None:
+    body = replace(standing(), keypoints=None, head=None)
+    lost, rest = (
+        replace(body, cells=body.cells[:, :6], track=2),
+        replace(body, left=body.left + 6, cells=body.cells[:, 6:]),
+    )
+    wider = replace(body, left=body.left - 3, cells=np.pad(body.cells, ((0, 0), (3, 0)), "edge"))
+    first, *others = keyframes_of([rest, body, *[wider] * 8])
+    *_, last = separated([replace(first, detections=(rest, lost)), *others], Tuning())
+    host, piece = last.detections
+    assert (piece.cells.shape, piece.is_glimpse, host.silhouette.all()) == ((140, 9), True, True)
+
+
+def test_arms_that_were_in_doubt_before_stay_covered_too() -> None:
+    doubted = np.array((person := standing(head_y=-10)).keypoints)
+    doubted[[WRIST, INDEX], :2] = 10, 75
+    (person,) = with_fitting_joints(*keyframes_of([replace(person, doubted=doubted)])).detections
+    assert person.within((10, 75, 11, 76)).item() == FRINGE

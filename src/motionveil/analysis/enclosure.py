@@ -23,16 +23,18 @@ _RIM, _ENCLOSED = 3, 0.35  # cells around a silhouette, and the mean share of th
 class _Measured(NamedTuple):
     time: float
     keyframe: Keyframe
-    shares: dict[int, float]  # by track, see `_enclosure`
+    shares: dict[int, float]  # by track, see `_enclosure`; -1 for those with landmarks
 
 
 def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
-    """Yield keyframes in which enclosed shapes are glimpses. Whoever has landmarks at a time near by is none."""
+    """Yield keyframes whose enclosed shapes are glimpses. Tracks with landmarks within a few seconds are spared."""
     for now, near in with_context(map(_measured, keyframes), _SECONDS):
         shares = {key: np.array([each.shares[key] for each in near if key in each.shares]) for key in now.shares}
         enclosed = {key for key, each in shares.items() if each.min() >= 0 and each.mean() > _ENCLOSED}
+        # An assumed glimpse would lose the margin around its head.
         people = (
-            replace(each, is_glimpse=True) if each.track in enclosed else each for each in now.keyframe.detections
+            replace(each, is_glimpse=True, is_assumed=False) if each.track in enclosed else each
+            for each in now.keyframe.detections
         )
         yield replace(now.keyframe, detections=tuple(people))
 

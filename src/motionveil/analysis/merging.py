@@ -39,9 +39,9 @@ def separated(
                 whole = found | whole if key in fragments else whole
                 pair = _divided(expected[key], found, expected, tuning)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
-                if pair and key not in fragments and _is_sliver(*pair.values()):
-                    # The host stays whole. Otherwise the sliver would ride along with them, and grow.
-                    pair = {key: replace(pair[key], is_glimpse=True)}
+                if pair and key not in fragments and _is_sliver(*pair.values(), before[key]):
+                    pair[key] = replace(pair[key], is_glimpse=True)
+                    whole = {host: found[host] for host in pair if host != key} | whole
                 found |= pair
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))
@@ -69,9 +69,13 @@ def _divided(
     return {each.track: each for each in people}
 
 
-def _is_sliver(piece: Detection, rest: Detection) -> bool:
-    """Whether a piece is so small that its owner is probably behind the host. It is covered, but not drawn."""
-    return piece.head is None and piece.keypoints is None and bool(8 * piece.silhouette.sum() < rest.silhouette.sum())
+def _is_sliver(piece: Detection, rest: Detection, last: Detection) -> bool:
+    """Whether a piece is so small that its owner is probably behind the host. It is covered, but not drawn.
+
+    If its last view was a sliver, so is this one: it rides along with the host, and grows by mere guesses.
+    """
+    is_small = last.is_glimpse or bool(8 * piece.silhouette.sum() < rest.silhouette.sum())
+    return is_small and piece.head is None and piece.keypoints is None
 
 
 def _parted(expected: Detection, piece: Detection, rest: Detection) -> dict[int, Detection]:

@@ -38,7 +38,7 @@ from ..scene.motion import flow_at, is_small, shift_of
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
 from .heads import FACE_SIZE
-from .plausibility import has_face, share_beyond_bones, share_under, within_frame, without_joints
+from .plausibility import has_face, share_beyond_bones, share_under, with_covered, within_frame, without_joints
 from .tuning import INSTANT, NOISE, Tuning
 
 _CONTEXT = 2.0  # seconds before and after
@@ -66,7 +66,7 @@ class _Witness(NamedTuple):
     seconds: float
     person: Detection
     centre: Float32Array  # of the silhouette
-    rows: int  # of the grid
+    grid: tuple[int, int]
     is_mirrored: bool  # whether left and right have been exchanged an odd number of times so far
     others: Sequence[Detection]  # in the same keyframe
     since: float  # the time from which they were seen in every keyframe
@@ -127,9 +127,7 @@ def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh | None, tuning: Tuning
                 last = before.get(person.track)
                 others = [each for each in keyframe.detections if each is not person]
                 way = last.since if last else time, _travel(person, centre, last, keyframe)
-                now = _Witness(
-                    time, seconds, person, centre, keyframe.grid[0], _is_mirrored(person, last), others, *way
-                )
+                now = _Witness(time, seconds, person, centre, keyframe.grid, _is_mirrored(person, last), others, *way)
                 witnesses[person.track] = now._replace(evidence=weigh(now, last, keyframe)) if weigh else now
         yield _Weighed(time, keyframe, witnesses)
 
@@ -195,7 +193,11 @@ def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> 
         return person
     is_outlier = max(each.evidence for each in track[index : index + 2]) <= _MISSED  # it agrees with neither neighbour
     lasts = holds([each.evidence * each.seconds for each in track], index, cost)
-    return person if lasts and not is_outlier and not _is_flipped(track, index) else without_joints(person)
+    if not lasts or is_outlier:
+        return without_joints(person)
+    if _is_flipped(track, index):  # it may be a somersault
+        return with_covered(without_joints(person), person.keypoints, person.head, track[index].grid)
+    return person
 
 
 def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
@@ -228,13 +230,15 @@ def _fits(between: Float32Array, first: Float32Array, second: Float32Array, pers
 
 
 def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection:
-    person = track[index].person
+    person, former = track[index].person, None
     head = None if person.head is None else _with_lasting_face(track, index, cost)
     if head is not None and not has_face(person):
-        head = _without_leap(_without_twitch(head, track, index), track, index)
+        head = _without_leap(found := _without_twitch(head, track, index), track, index)
+        former = None if head is found else person.head
     if head is not None and not (has_face(person) and head.radius > FACE_SIZE):
         head = head._replace(radius=_lasting_radius(track, index))
     person = _with_bridged_arms(_with_lasting_limbs(track, index, cost), track, index, cost)
+    person = person if former is None else with_covered(person, None, former, track[index].grid)
     return replace(person, head=None if head is None else np.array(head, np.float32))
 
 
@@ -267,7 +271,7 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
     evidence[:, 2:4] = np.maximum(evidence[:, 2:4], evidence[:, 4:])  # a knee behind the other still leads to its foot
     # In a close-up, a forearm that enters from below the frame is a guess, unless its hand is found.
-    rows, reach = track[index].rows, reach_of(keypoints)
+    rows, reach = track[index].grid[0], reach_of(keypoints)
     is_close_up = reach > _CLOSE_UP * rows and keypoints[HIP : HIP + 2, 1].min() > rows
     is_beyond = is_close_up & (points[:, ELBOW : ELBOW + 2, 1] > rows - _EDGE * reach)
     evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
@@ -440,7 +444,7 @@ def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
     head = head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0)
     # A head moves with the picture. One that is farther away is something else, to which the mask has passed.
     travel = abs(now.travel - then.travel) if now.since == then.since else np.inf
-    reach = 2 * (head.radius if head.radius > _CLOSE_UP * now.rows else head.radius + travel)
+    reach = 2 * (head.radius if head.radius > _CLOSE_UP * now.grid[0] else head.radius + travel)
     if guess and _are_alike(guess, head) and np.hypot(guess.x - head.x, guess.y - head.y) < reach:
         return head._replace(x=guess.x, y=guess.y)
     x, y = head[:2] + (now.centre - then.centre) * (np.linalg.norm(now.centre - then.centre) < reach)

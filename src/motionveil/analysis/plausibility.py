@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+import cv2
 import numpy as np
 
 from .. import imaging
@@ -12,12 +13,15 @@ from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import (
     ANKLE,
     BODY,
+    COVERED,
     ELBOW,
     FAINT,
     HANDS,
     HIP,
+    INDEX,
     KNEE,
     SHOULDER,
+    TOE,
     VISIBLE,
     WRIST,
     Head,
@@ -31,6 +35,7 @@ from .tuning import NOISE
 
 _HAND = 1 + BODY_PARTS.index("hand")
 _BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
+_LIMBS, _WIDTH = ((SHOULDER, ELBOW, WRIST, INDEX), (HIP, KNEE, ANKLE, TOE)), 0.36  # their width is in upper arms
 _FLESH = 0.6  # around bones, in upper arms
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
 _AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
@@ -120,9 +125,29 @@ def with_fitting_joints(keyframe: Keyframe) -> Keyframe:
             return person
         hands = np.array(person.keypoints)
         hands[BODY] = 0
-        return replace(person.drawn_with(hands), keypoints=hands if hands.any() else None)
+        person = with_covered(person, person.doubted, None, keyframe.grid)
+        return replace(person, keypoints=hands if hands.any() else None, doubted=person.keypoints)
 
     return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+
+
+def with_covered(
+    person: Detection, keypoints: Float32Array | None, head: Float32Array | None, grid: tuple[int, int]
+) -> Detection:
+    """Somebody whose fringe includes limbs (64, 4) and a head that are given up. These may be right after all."""
+    cells = np.zeros(grid, np.uint8)
+    if keypoints is not None:
+        limbs = (keypoints[np.add(each, side)] for each in _LIMBS for side in (0, 1))
+        lines = [np.rint(each[:, :2]).astype(np.int32) for each in limbs if each[2, 2] >= COVERED]
+        cv2.polylines(cells, lines, False, FRINGE, int(min(_WIDTH * reach_of(keypoints) + 3, 9_999)))
+    if head is not None:  # on the silhouette, it stays covered if only heads are
+        disc = cv2.circle(np.zeros_like(cells), head[:2].astype(int).tolist(), round(1.2 * head[2]), 1, cv2.FILLED) > 0
+        cells[disc] = np.where(person.silhouette_in(whole(grid)), HEAD[-1], FRINGE)[disc]
+    if (piece := cropped(cells, whole(grid), 0)) is None:
+        return person
+    both = united(person, piece)
+    is_head = (piece.within(both.box) == HEAD[-1]) & ~has_values(both.cells, HEAD)
+    return replace(both, cells=np.where(is_head, np.uint8(HEAD[-1]), both.cells))
 
 
 def _neck_of(person: Detection) -> float:

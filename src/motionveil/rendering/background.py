@@ -34,7 +34,7 @@ _FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
 _LOOSE = 4.0  # cells of parallax up to which a later view still adds to a plate
 _SHEAR = 1.06  # ratio of the axes of a map from which it fits only the floor, and would tilt the walls
 _SLACK = 0.7  # cells by which a plate may lag behind the camera, as each move blurs it
-_PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which it cannot fall at once
+_PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which a measurement is rejected
 _ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after which a view is no longer in its place
 _RIM = 3  # cells around those silhouettes
 
@@ -221,7 +221,7 @@ class CleanPlate:
             )
         plate = _warped(plate, matrix, grid)
         self._drift = _warped(self._drift, matrix, grid) + np.float32(shift if measured is None else 0)
-        # The rim of a cover is renewed in every frame, and would vouch for a ghost inside it.
+        # What was moved far by guesses is forgotten. It would be a ghost, as `_trust` checks only the rim of a cover.
         if (is_adrift := self._drift > _ADRIFT * min(grid)).any():
             plate[imaging.resize_map(is_adrift.view(np.uint8), plate.shape) > 0] = 0
         return plate

@@ -50,7 +50,7 @@ class Waist(NamedTuple):
 
     Attributes:
         centre: Of the silhouette.
-        share: Of legs in it.
+        share: Of legs in it; 0 if it fills the frame.
         axis: From the centre of the rest to that of the legs.
     """
 

@@ -12,6 +12,7 @@ from ..scene.scene import intersection
 
 _SECONDS = 0.8  # over which it is averaged
 _DISTANT = 3.5  # ratio of the roots of two areas from which the smaller person is much farther away
+_OUTWEIGHING = 20  # the weight of that: far more than `_nearness`, so that it wins within a few frames
 
 
 class DepthOrder:
@@ -24,14 +25,14 @@ class DepthOrder:
     def __call__(self, people: Iterable[Silhouette], time: float) -> list[Silhouette]:
         """People from back to front. time: in seconds."""
         memory, people = float(np.exp(-abs(time - self._time) / _SECONDS)), [*people]
-        now = {each.number: _nearness(each) for each in people}
+        now = {each.number: _nearness(each) - _OUTWEIGHING * _is_distant(each, people) for each in people}
         self._nearness = {key: each + memory * (self._nearness.get(key, each) - each) for key, each in now.items()}
         self._time = time
-        return sorted(people, key=lambda each: (not _is_distant(each, people), self._nearness[each.number]))
+        return sorted(people, key=lambda each: self._nearness[each.number])
 
 
 def _is_distant(person: Silhouette, people: Iterable[Silhouette]) -> bool:
-    """Whether somebody with a head is far behind another whom they overlap. A baby in arms is larger than that."""
+    """Whether somebody with a head is far smaller than another whom they overlap, more so than a baby in arms."""
     others = (each for each in people if person.head is not None and intersection(each.box, person.box))
     return any(each.shares.sum() > _DISTANT**2 * person.shares.sum() for each in others)
 

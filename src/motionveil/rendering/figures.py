@@ -60,7 +60,7 @@ _CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
-_BEFORE = 0.3, 0.45  # the same for an upper arm before the shoulders, between which it comes to hide the head
+_BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the most that a silhouette adds to these
 
@@ -84,7 +84,7 @@ class _Side(NamedTuple):
         seen: How many of them were seen, from the hip.
         hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
         sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
-        nearness: From 0 to 1, how clearly it is nearer than the head.
+        nearness: From 0 to 1, how clearly it is nearer than the middle of the shoulders.
     """
 
     arm: list[complex]
@@ -259,7 +259,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     shape = _without_holes(shape, 0.02 * size**2)
     if lacks_legs:
         part_legs(shape, colours, cloth.waist, window)
-    shape = blurred(in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size), 0)
+    shape = blurred(in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size), 0.6)
     if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     light = _light(shape, pose, cloth, window)
