@@ -173,3 +173,10 @@ def test_a_raised_arm_hides_the_head_only_if_it_is_nearer(depth: float, is_in_fr
     keypoints[ELBOW, 1] = 65
     red, _, blue = block("torso", keypoints, Head(100, 82, 14, 0, 1, 0, 0, -1))[85, 100].tolist()
     assert (blue > red) == is_in_front
+
+
+@pytest.mark.parametrize(("side", "has_neck"), [(180, True), (300, False)])
+def test_a_head_at_the_lower_edge_does_not_float(side: int, has_neck: bool) -> None:
+    parts = np.full((160, 160), 1 + BODY_PARTS.index("hair"), np.uint8)
+    parts[136:, :75] = parts[136:, 85:] = 0
+    assert picture_of(parts, head=Head(100, 80, 60, 0, 1, 0, 0, -1), side=side)[175, 80].any() == has_neck

@@ -259,8 +259,8 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     shape = _without_holes(shape, 0.02 * size**2)
     if lacks_legs:
         part_legs(shape, colours, cloth.waist, window)
-    shape = blurred(in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size), 0.6)
-    if pose.head is not None and (neck := _neck(pose.head, shape, window)) is not None:
+    shape = in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size, sigma)
+    if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     light = _light(shape, pose, cloth, window)
     light = cv2.multiply(light, cv2.copyTo(np.full_like(light, 128), skin >> 7, cloth.sample(window)), scale=1 / 128)
@@ -401,13 +401,14 @@ def _without_crumbs(shape: UInt8Array, least: float) -> UInt8Array:
     return shape
 
 
-def _neck(head: Head, shape: UInt8Array, window: Window) -> UInt8Array | None:
-    """The mask of a neck from a head to the body below it; None if there is none."""
+def _neck(head: Head, person: Silhouette, shape: UInt8Array, window: Window) -> UInt8Array | None:
+    """The mask of a neck from a head to the body below it, in the frame or just beyond; None if there is none."""
     centre = complex(head.x, head.y)
     below = centre + head.radius * (1.9 * direction(complex(*head[3:5])) - 0.35 * complex(*head[5:7]))
     near = cv2.moments(cv2.min(window.mask([Stroke([below] * 2, [head.radius] * 2)]), shape))
     if near["m00"] < 25 * (head.radius * window.scale) ** 2:
-        return None
+        is_cut = person.box[3] >= person.grid[0] and below.imag + head.radius / 2 > person.grid[0] and head.down_y > 0.8
+        return window.mask([Stroke([centre, below], [0.55 * head.radius] * 2)]) if is_cut else None
     body = window.origin + complex(near["m10"], near["m01"]) / near["m00"] / window.scale
     end = centre + 1.3 * head.radius * direction(body + below - 2 * centre)
     return window.mask([Stroke([centre, end], [0.55 * head.radius, 0.6 * head.radius])])

@@ -94,10 +94,11 @@ def rounded(shape: UInt8Array, sigma: float) -> UInt8Array:
     return np.asarray(cv2.addWeighted(soft, 4, soft, 0, -3 * 128))
 
 
-def in_one_piece(shape: UInt8Array, size: float) -> UInt8Array:
-    """A mask (h, w) whose pieces are joined to the largest, if that is near. size: the root of its area.
+def in_one_piece(shape: UInt8Array, size: float, sigma: float) -> UInt8Array:
+    """A mask (h, w) whose pieces are joined to the largest, if that is near.
 
     Silhouettes lack a fast shin or a thin wrist, and the foot or the hand would float.
+    size: the root of its area. sigma: the blur of its outline. Both are in pixels.
     """
     pieces = components(shape > 127)
     if pieces.max() < 2:
@@ -110,7 +111,7 @@ def in_one_piece(shape: UInt8Array, size: float) -> UInt8Array:
         radius = min(0.3 * float(piece.sum()) ** 0.5, _BRIDGE * size) * float(np.interp(gap / size, _GAP, (1, 0)))
         start, end = complex(*place), complex(body[abs(body - complex(*place)).argmin()])
         strokes += [Stroke([start, end], [radius] * 2)] * (radius > 1)
-    return Window(0, 1, (shape.shape[0], shape.shape[1])).paint(shape, strokes)
+    return np.asarray(cv2.max(shape, blurred(Window(0, 1, (len(shape), shape.shape[1])).mask(strokes), sigma)))
 
 
 def missed_limbs(shape: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float) -> UInt8Array:
