@@ -46,6 +46,12 @@ def test_only_somebody_who_stands_gets_a_gap_between_two_legs(width: int, is_par
     assert is_drawn[[55, 90, 90], [40, 43 - width // 2, 36 + width // 2]].all()
 
 
+def test_a_leg_that_enters_from_the_side_is_not_split() -> None:
+    parts = np.zeros((100, 80), np.uint8)
+    parts[:50, :24], parts[50:, :36] = TORSO, LEG
+    assert picture_of(parts)[90, 4:30].max(1).all()
+
+
 def test_the_one_leg_of_somebody_half_hidden_is_not_split() -> None:
     parts = np.zeros((180, 40), np.uint8)
     parts[:90, 14:26], parts[90:, 6:34] = TORSO, LEG

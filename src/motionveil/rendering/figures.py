@@ -258,7 +258,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     sigma = max(0.6, (0.014 if pose.sides else 0.025 + _CALM * person.vagueness * (pose.head is None)) * size)
     shape = _without_holes(shape, 0.02 * size**2)
     if lacks_legs:
-        part_legs(shape, colours, cloth.waist, window)
+        part_legs(shape, colours, cloth.waist, window, person.grid[1])
     shape = in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size, sigma)
     if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))

@@ -12,6 +12,7 @@ from .layers import Colour, Window, blurred, direction
 _BOTH = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
 # Lengths are relative to the root of the area of a silhouette. Limits come in pairs, so that nothing appears at once.
 _STANDING = 1.55, 1.8  # height between which somebody ceases to sit or crouch
+_CUT = 0.3, 0.8  # length along a side of the frame between which the second leg comes to be taken as beyond it
 _BUILD = 0.42  # that root relative to the height of a whole person
 _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
@@ -38,15 +39,18 @@ def add_trousers(
         cv2.blendLinear(np.full_like(colours, clothes[1]), colours, shares, 1 - shares, colours)
 
 
-def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Window) -> None:
+def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Window, width: int) -> None:
     """Cut the gap between two legs out of a mask (h, w), and shade it in a picture (h, w, 3).
 
     A silhouette often lacks that gap, and would wear a sack. The legs of somebody who stands run along its two sides.
+    width: that of the grid.
     """
     is_inside, size = shape > 127, _size(shape)
     certainty = np.interp(is_inside.any(1).sum() / size, _STANDING, (0, 1))
     certainty *= np.interp(direction(waist.axis).imag, (0.8, 0.93), (0, 1))
     certainty *= np.interp(waist.share, (0.15, 0.25, 0.75, 0.85), (0, 1, 1, 0))
+    x = window.offsets(0)[0][0]
+    certainty *= np.interp(is_inside[:, (x < 1) | (x > width - 2)].any(1).sum() / size, _CUT, (1, 0))
     if not certainty:
         return
     size = max(size, _BUILD * float(np.ptp(np.nonzero(is_inside)[0])))  # half-hidden people have no thinner legs
