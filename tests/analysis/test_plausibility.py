@@ -122,7 +122,7 @@ def test_a_sliver_that_grows_stays_covered_and_gets_no_figure() -> None:
     first, *others = keyframes_of([rest, body, *[wider] * 8])
     *_, last = separated([replace(first, detections=(rest, lost)), *others], Tuning())
     host, piece = last.detections
-    assert (piece.cells.shape, piece.is_glimpse, host.silhouette.all()) == ((140, 9), True, True)
+    assert (piece.cells.shape, piece.is_glimpse, bool(host.silhouette.all())) == ((140, 9), True, True)
 
 
 def test_arms_that_were_in_doubt_before_stay_covered_too() -> None:

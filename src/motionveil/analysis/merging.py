@@ -39,7 +39,7 @@ def separated(
                 whole = found | whole if key in fragments else whole
                 pair = _divided(expected[key], found, expected, tuning)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
-                if pair and key not in fragments and _is_sliver(*pair.values(), before[key]):
+                if pair and key not in fragments and _is_sliver(before[key], *pair.values()):
                     pair[key] = replace(pair[key], is_glimpse=True)
                     whole = {host: found[host] for host in pair if host != key} | whole
                 found |= pair
@@ -69,7 +69,7 @@ def _divided(
     return {each.track: each for each in people}
 
 
-def _is_sliver(piece: Detection, rest: Detection, last: Detection) -> bool:
+def _is_sliver(last: Detection, piece: Detection, rest: Detection) -> bool:
     """Whether a piece is so small that its owner is probably behind the host. It is covered, but not drawn.
 
     If its last view was a sliver, so is this one: it rides along with the host, and grows by mere guesses.
