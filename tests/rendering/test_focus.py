@@ -10,10 +10,15 @@ import pytest
 from motionveil._core.types import Silhouette
 from motionveil.rendering.dissolve import Dissolve
 from motionveil.rendering.focus import Figure, Focus
-from motionveil.rendering.layers import Stroke, limbs
+from motionveil.rendering.layers import Layer
+from motionveil.rendering.tubes import Ball, solid
 from motionveil.scene.keypoints import KEYPOINTS, Head
 
 SIDE = 200
+
+
+def ball(x: float, radius: float, grey: float) -> Layer:
+    return solid([[Ball(x + 100j, 0, radius)] * 2], (grey,) * 3, 1.0, (48, 192))
 
 
 def disc(vagueness: float = 0.0, x: int = 100, grey: int = 255) -> Figure:
@@ -22,7 +27,7 @@ def disc(vagueness: float = 0.0, x: int = 100, grey: int = 255) -> Figure:
     person = Silhouette(
         1, (x - 40, 60, x + 40, 140), (SIDE, SIDE), shares, shares.astype(np.uint8), None, None, vagueness
     )
-    return Figure(person, [limbs([[Stroke([x + 100j, x + 1 + 100j], [40, 40])]], (grey,) * 3, 1.0, (48, 192))])
+    return Figure(person, [ball(x, 40, grey)])
 
 
 def film(figures: Sequence[Figure | None], cuts: Sequence[int] = (0,), covered: bool = True) -> np.ndarray:
@@ -43,7 +48,7 @@ def test_a_vague_figure_has_a_soft_outline_but_is_opaque() -> None:
 
 
 def test_a_body_does_not_show_through_the_head_of_a_half_sharp_figure() -> None:
-    figure, head = disc(0.45), limbs([[Stroke([100 + 100j] * 2, [20, 20])]], (0, 0, 0), 1.0, (48, 192))
+    figure, head = disc(0.45), ball(100, 20, 0)
     assert 0.5 < figure.blur < 1.5
     assert film([figure._replace(layers=[*figure.layers, head])])[0, 100] == 0
 
@@ -71,7 +76,7 @@ def test_nothing_dissolves_across_a_cut() -> None:
 
 
 def test_no_sharp_hand_floats_on_a_vague_figure() -> None:
-    body, hand = disc(1.0), limbs([[Stroke([100 + 100j, 101 + 100j], [12, 12])]], (0, 0, 0), 1.0, (48, 192))
+    body, hand = disc(1.0), ball(100, 12, 0)
     (row,) = film([body._replace(layers=[*body.layers, hand])])
     assert row[100] < 60
     assert np.abs(np.diff(row[80:120])).max() < 50
@@ -80,7 +85,7 @@ def test_no_sharp_hand_floats_on_a_vague_figure() -> None:
 def test_a_dissolve_shows_one_head() -> None:
     def with_head(x: int, keypoints: np.ndarray | None) -> Figure:
         person = disc().person._replace(head=np.array(Head(x, 100, 10, 0, 1, 0, 0, -1)), keypoints=keypoints)
-        head = limbs([[Stroke([x + 100j, x + 101j], [10, 10])]], (255, 255, 255), 1.0, (48, 192))
+        head = ball(x, 10, 255)
         return Figure(person, [*disc().layers, head])
 
     rows = film([with_head(30, None), with_head(170, np.ones((len(KEYPOINTS), 4)))])

@@ -14,10 +14,11 @@ from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
 from ..rendering.dissolve import Dissolve
-from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of, muted
+from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of
 from ..rendering.focus import Figure, Focus
 from ..rendering.heads import Heads
 from ..rendering.letterbox import restore_bars
+from ..rendering.lighting import Lighting
 from ..rendering.outlines import continued_behind
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import Head
@@ -81,20 +82,20 @@ class StandIn:
 
     def _painter(self) -> _Painter:
         texture, heads = draw_texture(np.random.default_rng(self.seed)), Heads()
-        clothes, focus, dissolve = dict[int, Cloth](), Focus(), Dissolve()
+        clothes, focus, dissolve, lighting = dict[int, Cloth](), Focus(), Dissolve(), Lighting()
 
         def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
             nonlocal clothes
             clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
             figures, scale = list[Figure](), len(picture) / len(hidden)
-            brightness = float(picture[::16, ::16].mean())
+            lighting.measure(picture, (each for each, _ in people), time, is_cut=flow is None)
             for index, (seen, usual) in enumerate(people, 1):
                 person = continued_behind(seen, (each for each, _ in people[index:]))
-                outfit = muted(usual, seen, brightness)
+                outfit = usual._replace(top=lighting.top(usual.top, seen))
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
-                figures.append(Figure(person, [*layers]))
+                figures.append(Figure(person, [*map(lighting.exposed, layers)]))
             focus(picture, figures, hidden, flow, time)
             dissolve(picture, [each.person for each in figures], hidden, flow, time)
 

@@ -31,9 +31,12 @@ def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
         values = np.fft.ifft2(np.fft.fft2(generator.standard_normal(x.shape)) * spectrum).real
         return np.tile(np.asarray(values / values.std(), np.float32), (3, 3))
 
-    folds = abs(noise(0.2, 1.1, 0.15)) + 0.25 * abs(noise(0.9, 0.35, -1.0)) + 0.15 * abs(noise(0.07, 0.3, -0.3))
-    dx, dy = slopes(0.012 * _SIDE * folds)
-    light = lit(-dx, -dy, 1.0) + 0.035 * noise(0.025, 0.025)
+    # Folds do not cross. In each place, one direction prevails.
+    shares = np.exp([2 * noise(1.0, 1.3) + bias for bias in (1.5, 0, 0)])
+    folds = [np.sqrt(noise(*each) ** 2 + 0.03) for each in ((0.2, 1.1, 0.1), (0.28, 1.0, -0.6), (0.3, 1.0, 0.7))]
+    height = np.asarray(np.average(folds, 0, shares) + 0.07 * abs(noise(0.07, 0.3, -0.3)), np.float32)
+    dx, dy = slopes(0.014 * _SIDE * height)
+    light = lit(-dx, -dy, 1.0) * (1 + 0.2 * (height - blurred(height, 4))) + 0.018 * noise(0.012, 0.012)
     levels = [cv2.convertScaleAbs(light, alpha=128 / float(light.mean()))]
     for _ in range(3):
         levels.append(cv2.pyrDown(levels[-1]))

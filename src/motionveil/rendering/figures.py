@@ -37,11 +37,25 @@ from ..scene.keypoints import (
 )
 from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth, Waist
-from .hands import Mitten, as_points, guessed_forearm, in_sleeve, merging, strokes_of
+from .hands import Mitten, as_points, guessed_forearm, in_sleeve, merging, tubes_of
 from .heads import HAIR, SKIN, Heads
-from .layers import Colour, Layer, Stroke, Window, behind, blurred, direction, inflated, limbs, lit, slopes
-from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded
+from .layers import (
+    Colour,
+    Layer,
+    Stroke,
+    Window,
+    behind,
+    blurred,
+    direction,
+    inflated,
+    lit,
+    on_skin,
+    slopes,
+    with_shadows,
+)
+from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded, with_shins
 from .trousers import add_trousers, part_legs
+from .tubes import Ball, solid
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
@@ -49,8 +63,6 @@ WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (1
 TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
 _SHOES = (48, 44, 44)
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
-_MUTED = 0.9  # share of grey in the top of a large, wholly vague figure
-_ABOVE = 20  # levels by which that grey is brighter than a dark scene
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _DISTANT = 24  # height in cells below which a head is less than three cells wide
@@ -61,6 +73,7 @@ _DETAIL = 48, 208  # least and most pixels along the longer side at which a body
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
+_BARE = 0.3  # share of an upper arm that its sleeve leaves free
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the most that a silhouette adds to these
 
@@ -97,6 +110,11 @@ class _Side(NamedTuple):
     sleeve: float
     nearness: float
 
+    @property
+    def sleeve_ends(self) -> tuple[complex, complex]:
+        """The shoulder and the hem. Without a forearm, a sleeve reaches the elbow."""
+        return self.arm[0], self.arm[1] + _BARE * self.opacity * (self.arm[0] - self.arm[1])
+
 
 class _Pose(NamedTuple):
     """sides: the farther first; none without joints. reach: see `reach_of`. others: see `layers_of`."""
@@ -129,29 +147,18 @@ def layers_of(
     head = _distant_head(person, cloth.waist) if person.head is None else Head(*person.head.tolist())
     hands = [each.hand for each in sides if each.hand is not None]
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others, hands)
-    yield (body := _body(person, pose, outfit, cloth, scale))
+    person = person if pose.sides or head is None else with_shins(person)
+    layers = [body := _body(person, pose, outfit, cloth, scale)]
     if head is not None:
-        yield heads.layer(head, scale)
-        yield from (each for side in pose.sides for each in _sleeve_before(head, side, pose, outfit.top, scale))
+        layers.append(heads.layer(head, scale))
+        layers += (each for side in pose.sides for each in _sleeve_before(head, side, pose, outfit.top, scale))
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
-        _, elbow, wrist, _ = side.arm
-        forearm = pose.stroke([elbow, 0.7 * elbow + 0.3 * wrist, wrist], (0.14, 0.15, 0.095))
-        if side.hand is not None:
-            forearm = forearm if side.opacity else guessed_forearm(side.hand, person)
-            layer = limbs(strokes_of(side.hand, forearm), SKIN, scale, (48, 192))
-            if not side.opacity:
-                layer = merging(layer if _is_bare(person) else in_sleeve(layer, forearm, outfit.top), side.hand)
-            yield behind(_under_sleeve(layer, side, reach), body, side.hidden) if side.opacity else layer
-        elif side.opacity:
-            layer = limbs([[forearm, *side.mitten.strokes()]], SKIN, scale, (24, 72))
-            yield behind(_under_sleeve(layer, side, reach), body, side.hidden)._replace(opacity=side.opacity)
-
-
-def muted(outfit: Outfit, person: Silhouette, brightness: float) -> Outfit:
-    """The clothes of somebody in a scene of this mean grey level. Vague shapes often change, and must not stand out."""
-    share = _MUTED * person.vagueness * min(1.0, max(person.shares.shape) / min(person.grid) * 2) ** 2
-    grey = min(120.0, brightness + _ABOVE)
-    return outfit._replace(top=[each + share * (grey - each) for each in outfit.top])
+        if side.opacity:
+            layers.append(behind(_arm(side, reach, scale), body, side.hidden))
+        elif side.hand is not None:
+            layer = solid([forearm := guessed_forearm(side.hand, person), *tubes_of(side.hand)], SKIN, scale, (48, 192))
+            layers.append(merging(layer if _is_bare(person) else in_sleeve(layer, forearm, outfit.top), side.hand))
+    return with_shadows(layers, 0.035 * float(np.sqrt(person.shares.sum())))
 
 
 def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
@@ -192,21 +199,27 @@ def _sleeve_before(head: Head, side: _Side, pose: _Pose, top: Colour, scale: flo
     (shoulder, elbow), centre = side.arm[:2], complex(head.x, head.y)
     distance = np.abs(np.linspace(shoulder, elbow, 8)[3:] - centre).min() / head.radius
     if opacity := side.opacity * side.nearness * float(np.interp(distance, (0.9, 1.3), (1, 0))):
-        layer = limbs([[pose.stroke([shoulder, elbow], (0.18, 0.17))]], top, scale, (24, 72))
+        layer = solid([[Ball(shoulder, 0, 0.18 * pose.reach), Ball(elbow, 0, 0.17 * pose.reach)]], top, scale, (24, 72))
         fading = np.interp(np.hypot(*layer.window.offsets(centre)) / head.radius, (1.7, 2.4), (1, 0))
         yield layer._replace(opacity=opacity, fading=fading.astype(np.float32))
 
 
-def _under_sleeve(layer: Layer, side: _Side, reach: float) -> Layer:
-    """A straight arm comes out of its sleeve. With a round end on top of that, the forearm would look detached."""
+def _arm(side: _Side, reach: float, scale: float) -> Layer:
+    """The bare part of an arm, from the hem of its sleeve on. A forearm alone would look stuck on."""
     shoulder, elbow, wrist, _ = side.arm
-    along, (x, y) = direction(elbow - shoulder), layer.window.offsets(elbow)
-    ends = [wrist] if side.hand is None else as_points(side.hand)
-    if (straightness := min(((each - elbow) / along).real for each in ends) / reach) < 0.2:
-        return layer
-    hem = np.interp(straightness, (0.2, 0.6), (-0.2, 0.05)) * reach
-    beyond = (x * along.real + y * along.imag - hem) * layer.window.scale
-    return layer._replace(fading=(0.5 + beyond / 1.5).clip(0, 1).astype(np.float32))
+    # What a forearm lacks of its length points at the camera.
+    depth = 0.2 * reach + 0.5 * max(0.0, (0.85 * reach) ** 2 - abs(wrist - elbow) ** 2) ** 0.5
+    hem, muscle = elbow + _BARE * (shoulder - elbow), 0.7 * elbow + 0.3 * wrist
+    balls = (hem, 1.3, 0.165), (elbow, 1, 0.145), (muscle, 0.7, 0.15), (wrist, 0, 0.105)
+    arm = [Ball(place, share * depth, radius * reach) for place, share, radius in balls]
+    hand, sides = (side.mitten.tubes(), (24, 96)) if side.hand is None else (tubes_of(side.hand), (48, 224))
+    layer = solid([arm, *hand], SKIN, scale, sides)
+    along, (x, y) = direction(elbow - shoulder), layer.window.offsets(hem)
+    beyond = (0.5 + (x * along.real + y * along.imag) * layer.window.scale / 1.5).clip(0, 1)
+    strokes = (Stroke([each.centre for each in tube], [each.radius for each in tube]) for tube in (arm[1:], *hand))
+    is_far = np.hypot(x, y) > arm[0].radius + 2 / layer.window.scale
+    fading = np.max([beyond, is_far, layer.window.mask(strokes) / 255], 0)
+    return layer._replace(opacity=side.opacity, fading=fading.astype(np.float32))
 
 
 def _is_bare(person: Silhouette) -> bool:
@@ -263,9 +276,11 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     light = _light(shape, pose, cloth, window)
-    light = cv2.multiply(light, cv2.copyTo(np.full_like(light, 128), skin >> 7, cloth.sample(window)), scale=1 / 128)
-    colours[skin > 127] = SKIN
-    pixels = cv2.multiply(cv2.GaussianBlur(colours, (3, 3), 0), cv2.merge([light] * 3), scale=1 / 200)
+    folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)
+    pixels = cv2.multiply(colours, cv2.merge([cv2.convertScaleAbs(light * folds)] * 3), scale=1 / 128)
+    if skin.any():
+        cv2.copyTo(cv2.multiply(on_skin(light), (*SKIN, 0), scale=1 / 200), skin >> 7, pixels)
+    pixels = blurred(pixels, 0.6)
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
 
 
@@ -323,11 +338,11 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     """A silhouette that follows its bones: without bags, hair and forearms, and with a whole trunk and whole limbs."""
     (neck, hips), stroke, reach = pose.spine, pose.stroke, pose.reach * window.scale
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
-    room = [stroke(side.arm[:2], (0.23, 0.19) if side.opacity else (0.28, 0.26)) for side in pose.sides]
+    room = [stroke(side.sleeve_ends, (0.23, 0.2) if side.opacity else (0.28, 0.26)) for side in pose.sides]
     room += (stroke(side.leg, _LEG_ROOM if side.seen > 2 else (0.5, *[0.7] * 4)) for side in pose.sides)
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then, and the torso may go on
         room.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
-    trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm[1:], (0.3, 0.35, 0.45)) for arm in arms)
+    trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm, (0.2, 0.35, 0.35, 0.45)) for arm in arms)
     envelope = window.paint(trunk.copy(), room)
     rest = (shape > 127) & ((envelope | forearms) < 128)
     loose = missed_limbs(shape, rest, envelope, reach)
@@ -339,9 +354,8 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
     body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
     inner = 0.85 * neck + 0.15 * hips
-    return window.paint(
-        body, (stroke([inner, 0.85 * one + 0.15 * two, two], (0.18, 0.18, 0.17)) for one, two, *_ in arms)
-    )
+    sleeves = (each.sleeve_ends for each in pose.sides if each.opacity > 0.5)
+    return window.paint(body, (stroke([inner, 0.8 * one + 0.2 * two, two], (0.18, 0.19, 0.19)) for one, two in sleeves))
 
 
 def _trunk(pose: _Pose, width: float = 1.0) -> Iterator[Stroke]:
@@ -350,7 +364,8 @@ def _trunk(pose: _Pose, width: float = 1.0) -> Iterator[Stroke]:
     yield pose.stroke([one.arm[0], 1.14 * neck - 0.14 * hips, two.arm[0]], [0.22 * width] * 3)
     yield pose.stroke([0.8 * neck + 0.2 * hips, hips], [0.45 * width] * 2)
     for side in pose.sides:
-        yield pose.stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], side.leg[0]], (0.4 * width, 0.42 * width))
+        chest = 0.4 - 0.17 * side.opacity  # an arm that is drawn would leave a wing under its armpit
+        yield pose.stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], side.leg[0]], (chest * width, 0.42 * width))
 
 
 def _hulls(shape: UInt8Array) -> UInt8Array:
@@ -362,12 +377,8 @@ def _hulls(shape: UInt8Array) -> UInt8Array:
 
 
 def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> None:
-    """Paint trousers, shoes and sleeves onto a top. Each limb has a shadow around it."""
+    """Paint trousers, shoes and sleeves onto a top."""
     (neck, hips), strokes = pose.spine, list[Stroke]()
-
-    def add(points: Sequence[complex], radii: Sequence[float], colour: Colour, light: float = 1.0) -> None:
-        strokes.append(pose.stroke(points, radii, [light * each for each in colour]))
-
     if any(side.seen >= 2 for side in pose.sides):
         waist, down = 0.88 * hips + 0.12 * neck, pose.reach * direction(hips - neck)
         window.paint(colours, (pose.stroke(side.leg[:3], (0.6, 0.8, 0.8), outfit.trousers) for side in pose.sides))
@@ -375,16 +386,11 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
         window.fill(
             colours, [waist - 0.8j * down, waist + 0.8j * down, neck + 0.8j * down, neck - 0.8j * down], outfit.top
         )
-        for side, light in zip(pose.sides, (0.88, 1.05), strict=True):
+        for side in pose.sides:
             hip, knee, ankle, *foot = side.leg
-            add([0.7 * hip + 0.3 * knee, knee, ankle], (0.26, 0.3, 0.23), outfit.trousers, 0.6)
-            add([0.85 * hip + 0.15 * knee, knee, ankle], (0.3, 0.25, 0.18), outfit.trousers, light)
-            add(foot * (side.seen > 2), (0.2, 0.2), _SHOES)
-    for side in (each for each in pose.sides if each.opacity or each.sleeve > 0.1):
-        shoulder, elbow = side.arm[:2]
-        add([0.6 * shoulder + 0.4 * elbow, elbow], (0.19, 0.23), outfit.top, 1 - 0.35 * side.sleeve)
-        # Without a forearm, the shadow stays open. A round end would look like a breast.
-        add([shoulder, elbow, elbow + 0.3 * (1 - side.opacity) * (elbow - shoulder)], (0.2, 0.17, 0.17), outfit.top)
+            strokes.append(pose.stroke([0.8 * hip + 0.2 * knee, knee, ankle], (0.3, 0.28, 0.2), outfit.trousers))
+            strokes.append(pose.stroke(foot * (side.seen > 2), (0.2, 0.2), _SHOES))
+    strokes += (pose.stroke(each.sleeve_ends, (0.2, 0.2), outfit.top) for each in pose.sides if each.sleeve > 0.1)
     window.paint(colours, strokes)
 
 
@@ -414,28 +420,40 @@ def _neck(head: Head, person: Silhouette, shape: UInt8Array, window: Window) -> 
     return window.mask([Stroke([centre, end], [0.55 * head.radius, 0.6 * head.radius])])
 
 
-def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> UInt8Array:
-    """The brightness of an inflated shape, 200 for 1, with the shadows that arms and head cast onto it."""
+def _hems(colours: UInt8Array, skin: UInt8Array, outfit: Outfit, size: float) -> UInt8Array:
+    """The brightness (h, w) of clothes, 255 for 1: a top has a collar, and shades the trousers that it hangs over."""
+    top = ~cv2.transform(cv2.absdiff(colours, (*outfit.top, 0)), np.full((1, 3), 2.0))
+    shadow = cv2.subtract(blurred(top, 0.025 * size), top)
+    collar = cv2.compare(blurred(skin, 0.02 * size), 30, cv2.CMP_GT)
+    return np.asarray(cv2.addWeighted(shadow, -0.9, collar, -0.25, 255))
+
+
+def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> Float32Array:
+    """The brightness of an inflated shape, see `lit`."""
     rows, columns = (max(2, length // 2) for length in window.shape)
-    half, fall = Window(window.origin + (0.5 + 0.5j) / window.scale, window.scale / 2, (rows, columns)), 0.3 + 0.5j
+    half = Window(window.origin + (0.5 + 0.5j) / window.scale, window.scale / 2, (rows, columns))
     mask = cv2.resize(shape, (columns, rows), interpolation=cv2.INTER_AREA) * np.float32(2 / 255) - 0.5
-    height, shade = inflated(mask := mask.clip(0, 1)), np.float32(1)
-    if not pose.sides:  # without joints, arms stand out where the parts show them
-        size = float(np.sqrt(mask.sum()))
-        arms = (4 * blurred(cloth.arms(half), 0.025 * size) / (blurred(mask, 0.025 * size) + 0.01) - 1.5).clip(0, 1)
-        height += 0.8 * inflated(arms * mask)
-        shade = 1 - 0.7 * blurred(arms, 0.04 * size) * (1 - arms)
-    dx, dy = slopes(height)
-    strokes = [
-        pose.stroke(
-            [each + 0.2 * pose.reach * fall for each in side.arm[1:3]],
-            (0.15, 0.15),
-            200 - 70 * side.opacity * (1 - side.hidden),
-        )
-        for side in pose.sides
-    ]
-    if (head := pose.head) is not None:
-        strokes.append(Stroke([complex(head.x, head.y) + 1.1 * head.radius * fall] * 2, [head.radius] * 2, 135))
-    shadows = half.paint(np.full((rows, columns), 200, np.uint8), strokes)
-    light = cv2.convertScaleAbs(lit(-dx, -dy, 1.0) * shade * blurred(shadows, 0.012 * max(rows, columns)))
-    return np.asarray(cv2.resize(light, window.shape[::-1]))
+    height = inflated(mask := mask.clip(0, 1))
+    size = float(np.sqrt(mask.sum()))
+    if pose.sides:
+        limbs = _raised_limbs(pose, half)
+    else:  # arms stand out where the parts show them
+        limbs = (3 * blurred(cloth.arms(half), 0.04 * size) / (blurred(mask, 0.04 * size) + 0.01) - 1).clip(0, 1)
+    dx, dy = slopes(1.3 * height + inflated(limbs * mask))
+    shade = 1 - 0.9 * (blurred(limbs, 0.04 * size) - limbs).clip(0)
+    return np.asarray(cv2.resize(lit(-dx, -dy, 1.0) * shade, window.shape[::-1]))
+
+
+def _raised_limbs(pose: _Pose, window: Window) -> Float32Array:
+    """(h, w), from 0 to 1, how far the sleeves and the nearer leg stand out. They grow out of the trunk."""
+    # Without a forearm, a sleeve stays open. A round end would look like a breast.
+    limbs = [(each.arm[:2], (0.2, 0.18), each.sleeve, 1 - each.opacity) for each in pose.sides]
+    limbs += [(each.leg[:3], (0.3, 0.25, 0.18), 1.0, 0.0) for each in pose.sides[1:] if each.seen >= 2]
+    raised = np.zeros(window.shape, np.float32)
+    for points, radii, strength, openness in limbs:
+        (x, y), bone = window.offsets(points[0]), points[1] - points[0]
+        along = np.hypot(x, y) / max(abs(bone), 0.6 * pose.reach)
+        growth = (2.5 * along - 0.3).clip(0, 1) * (1 - openness * (along - 1).clip(0, 1))
+        tube = window.mask([pose.stroke([*points, points[-1] + openness * bone], [*radii, radii[-1]])])
+        np.maximum(raised, tube * growth * (strength / 255), out=raised)
+    return raised

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import cv2
@@ -10,7 +11,8 @@ import numpy as np
 from .._core.types import Float32Array, Silhouette
 from ..scene.keypoints import FINGERS, size_of_hand
 from .heads import SKIN
-from .layers import Colour, Layer, Stroke, direction
+from .layers import Colour, Layer, direction
+from .tubes import Ball, Tube
 
 _THUMB = 0.55  # greatest distance of a thumb from the axis of a mitten, relative to the length of its palm
 # The joints of closed fingers along that axis, and the index, middle, ring and little finger across it.
@@ -39,13 +41,11 @@ class Mitten(NamedTuple):
         along = direction(along) * min(max(abs(along), 0.22 * reach), 0.36 * reach)
         return cls(wrist, along, min(max(2 * ((thumb - knuckles) / (along or 1)).imag, -_THUMB), _THUMB), reach)
 
-    def strokes(self) -> list[Stroke]:
+    def tubes(self) -> list[Tube]:
         """The palm with the fingers, and the thumb."""
         wrist, along, across, reach = self
-        return [
-            Stroke([wrist + each * along for each in (0, 0.65, 1.15)], [each * reach for each in (0.095, 0.13, 0.095)]),
-            Stroke([wrist + each * along for each in (0.2, complex(0.7, across))], [0.08 * reach, 0.045 * reach]),
-        ]
+        palm, thumb = ((0, 0.095), (0.65, 0.13), (1.15, 0.095)), ((0.2, 0.08), (complex(0.7, across), 0.045))
+        return [[Ball(wrist + place * along, 0, radius * reach) for place, radius in each] for each in (palm, thumb)]
 
     def opened(self, hand: Float32Array, share: float) -> Float32Array:
         """Keypoints (21, 4) at this share of the way from closed fingers in the place of the mitten to a hand."""
@@ -62,24 +62,23 @@ def as_points(keypoints: Float32Array) -> list[complex]:
     return [complex(x, y) for x, y in keypoints[:, :2].tolist()]
 
 
-def strokes_of(hand: Float32Array, forearm: Stroke) -> list[list[Stroke]]:
-    """The palm with its forearm, and each finger, from back to front."""
-    at, size, depths = as_points(hand), size_of_hand(hand), hand[:, 3].tolist()
-    width = min(0.134 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
+def tubes_of(hand: Float32Array) -> list[Tube]:
+    """The palm and the fingers of a hand (21, 4), whose wrist is at a depth of 0."""
+    at, size, depths = as_points(hand), size_of_hand(hand), (hand[:, 3] - hand[0, 3]).tolist()
+    size = max(size, 0.85 * float(np.linalg.norm((hand[9] - hand[0])[[0, 1, 3]])))  # it may point at the camera
+    width = min(0.112 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
     for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
-        at[tip] += 0.17 * (at[tip] - at[tip - 1])
-    palm = [Stroke([at[0], at[each[1]]], [2 * width, 1.25 * width]) for each in FINGERS[1:]]
-    palm.append(Stroke([at[0], at[1], at[2], (at[2] + at[5]) / 2], [1.9 * width, 1.8 * width, 1.3 * width, width]))
-    palm.append(Stroke([at[1], at[5], at[17]], [1.8 * width, 1.3 * width, 1.2 * width]))
-    groups = [(depths[9] + width, [forearm, *palm])]
-    for finger in FINGERS:
-        joints = finger[1 + (finger[1] == 1) :]
-        radii = [width * each for each in (1.2, 1.05, 0.95, 0.85)[: len(joints)]]
-        groups.append(((depths[finger[2]] + depths[finger[3]]) / 2, [Stroke([at[each] for each in joints], radii)]))
-    return [group for _, group in sorted(groups, key=lambda each: -each[0])]
+        at[tip] += 0.1 * (at[tip] - at[tip - 1])
+
+    def tube(joints: Sequence[int], radii: Sequence[float]) -> Tube:
+        return [Ball(at[each], depths[each], radius * width) for each, radius in zip(joints, radii, strict=True)]
+
+    fingers = (tube(each, (1.9, 1.25, 1.02, 0.9, 0.8)) for each in FINGERS[1:])
+    webs = tube((2, 5), (1.1, 0.9)), tube((1, 5, 9, 13, 17), (1.7, 1.2, 1.2, 1.2, 1.1))
+    return [tube(FINGERS[0], (1.9, 1.8, 1.35, 1.1, 0.9)), *fingers, *webs]
 
 
-def guessed_forearm(hand: Float32Array, person: Silhouette) -> Stroke:
+def guessed_forearm(hand: Float32Array, person: Silhouette) -> Tube:
     """The part of a forearm in line with a hand, as far as the silhouette or the picture goes."""
     size, wrist = size_of_hand(hand), complex(*hand[0, :2])
     end, step = wrist, 0.1 * size * direction(wrist - complex(*hand[9, :2]))
@@ -88,7 +87,7 @@ def guessed_forearm(hand: Float32Array, person: Silhouette) -> Stroke:
         is_in_box = 0 <= row < person.shares.shape[0] and 0 <= column < person.shares.shape[1]
         is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
         end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
-    return Stroke([end, wrist], [0.25 * size + 0.06 * abs(end - wrist), 0.25 * size])
+    return [Ball(end, 0.3 * abs(end - wrist), 0.25 * size + 0.06 * abs(end - wrist)), Ball(wrist, 0, 0.25 * size)]
 
 
 def merging(layer: Layer, hand: Float32Array) -> Layer:
@@ -100,9 +99,9 @@ def merging(layer: Layer, hand: Float32Array) -> Layer:
     return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
 
 
-def in_sleeve(layer: Layer, forearm: Stroke, top: Colour) -> Layer:
+def in_sleeve(layer: Layer, forearm: Tube, top: Colour) -> Layer:
     """A hand whose forearm has the colour of the top. Bare, and without an upper arm, it would look severed."""
-    (end, wrist), radius = forearm.points, forearm.radii[0]
+    (end, _, radius), (wrist, *_) = forearm
     back, sleeve = radius * direction(end - wrist), np.zeros(layer.window.shape, np.uint8)
     layer.window.fill(
         sleeve, np.array([wrist, wrist, end, end]) + back * np.array([0.8 + 2j, 0.8 - 2j, 2 - 2j, 2 + 2j]), 1

@@ -6,7 +6,6 @@ Points are complex numbers x + iy, in cells.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, product
 from typing import NamedTuple
 
 import cv2
@@ -17,7 +16,8 @@ from ..imaging import Map
 
 LIGHT = (-0.42, -0.58, 0.70)
 """The direction from which the light comes; z is towards the camera."""
-_RINGS = ((1.0, 0.62), (0.8, 0.9), (0.45, 1.09))  # width and brightness of the strokes that shade a limb
+_WARMTH = 0.92, 1.06, 1.12  # the contrast of red, green and blue on skin
+_SHADOW = 0.42  # its darkness
 _ARC = tuple(1j ** (step / 4) for step in range(-4, 5))
 Colour = Sequence[float]  # RGB from 0 to 255
 
@@ -50,6 +50,11 @@ class Window(NamedTuple):
         """The x (1, columns) and y (rows, 1) of each pixel from a point, in cells."""
         y, x = (np.arange(length, dtype=np.float32) / np.float32(self.scale) for length in self.shape)
         return x[None] + np.float32((self.origin - point).real), y[:, None] + np.float32((self.origin - point).imag)
+
+    def view(self, values: Map, window: Window) -> Map:
+        """The part in this window of a map in another; 0 outside it."""
+        zoom, shift = self.scale / window.scale, (window.origin - self.origin) * self.scale
+        return cv2.warpAffine(values, np.array([[zoom, 0, shift.real], [0, zoom, shift.imag]]), self.shape[::-1])
 
     def fill(self, image: UInt8Array, corners: Sequence[complex] | np.ndarray, value: Colour | float) -> None:
         """Paint a convex polygon into an image of this window."""
@@ -121,42 +126,38 @@ def behind(layer: Layer, front: Layer, share: float) -> Layer:
     """A layer that another one hides, by a share from 0 to 1, although it is drawn later."""
     if not share:
         return layer
-    zoom, shift = (
-        layer.window.scale / front.window.scale,
-        (front.window.origin - layer.window.origin) * layer.window.scale,
-    )
-    matrix = np.array([[zoom, 0, shift.real], [0, zoom, shift.imag]])
-    shape = cv2.warpAffine(front.pixels[..., 3], matrix, layer.window.shape[::-1])
+    shape = layer.window.view(front.pixels[..., 3], front.window)
     fading = np.interp(shape, (128, 200), (1, 1 - share)).astype(np.float32)
     return layer._replace(fading=fading if layer.fading is None else fading * layer.fading)
 
 
-def limbs(groups: Sequence[Sequence[Stroke]], colour: Colour, scale: float, sides: tuple[int, int]) -> Layer:
-    """Lit tubes, in groups from back to front. Those of a group merge. For `scale` and `sides`, see `Window.around`."""
-    widest, strokes = [max(max(each.radii) for each in group) for group in groups], [*chain(*groups)]
-    window = Window.around([point for each in strokes for point in each.points], max(widest), scale, sides)
-    shape, light = window.mask(strokes), np.full(window.shape, 200 * _RINGS[0][1], np.uint8)
-    # Wide tubes need more blur than narrow ones in front of them.
-    count = 1 + widest.index(max(widest))
-    light = blurred(window.paint(light, _rings(groups[:count])), 0.2 * max(widest) * window.scale)
-    window.paint(light, _rings(groups[count:]))
-    maps = cv2.merge([blurred(light, 0.2 * min(widest) * window.scale), blurred(shape, 0.6)])
-    return Layer(window, cv2.transform(maps, np.array([*((each / 200, 0) for each in colour), (0, 1)])), 2.0)
+def with_shadows(layers: Sequence[Layer], distance: float) -> Iterator[Layer]:
+    """Yield layers, from back to front, with the shadows of those in front. distance: between them, in cells."""
+    casters = [(_opacity(each), each.window) for each in layers[1:]]
+    for index, layer in enumerate(layers):
+        window = layer.window._replace(origin=layer.window.origin + distance * complex(*LIGHT[:2]))
+        shapes = [window.view(*each) for each in casters[index:]]
+        if shapes and (shape := np.max(shapes, 0)).any():
+            sigma = min(0.7 * distance * window.scale, 0.1 * max(window.shape))
+            light = cv2.cvtColor(cv2.convertScaleAbs(blurred(shape, sigma), None, -_SHADOW, 255), cv2.COLOR_GRAY2RGBA)
+            layer = layer._replace(pixels=cv2.multiply(layer.pixels, light, scale=1 / 255))
+        yield layer
 
 
-def _rings(groups: Sequence[Sequence[Stroke]]) -> Iterator[Stroke]:
-    """Ever narrower and brighter strokes, ever nearer to the light. Tubes get no rim where they begin."""
-    towards = 0.8 * complex(*LIGHT[:2])
-    for group, (share, brightness) in product(groups, _RINGS):
-        for points, radii, _ in group:
-            centres = [at + (1 - share) * each * towards for at, each in zip(points, radii, strict=True)]
-            yield Stroke(centres, [min(share, 0.8) * radii[0], *(share * each for each in radii[1:])], 200 * brightness)
+def _opacity(layer: Layer) -> UInt8Array:
+    shape = layer.pixels[..., 3] if layer.fading is None else layer.pixels[..., 3] * layer.fading
+    return np.asarray(cv2.convertScaleAbs(shape, alpha=layer.opacity))
 
 
 def lit(x: Float32Array, y: Float32Array, z: Float32Array | float) -> Float32Array:
     """The brightness of a matt surface with normals of any length, z towards the camera; from 0.52 to 1.12."""
     light = (x * LIGHT[0] + y * LIGHT[1] + z * LIGHT[2]) / np.sqrt(x * x + y * y + z * z + np.float32(1e-9))
     return np.asarray(0.52 + 0.48 * (light + 0.25).clip(0), np.float32)
+
+
+def on_skin(light: Float32Array) -> UInt8Array:
+    """A result (h, w) of `lit` as factors (h, w, 3) on red, green and blue, 200 for 1. Shadows on skin are warm."""
+    return np.asarray(cv2.merge([cv2.convertScaleAbs(light, None, 212 * each, 200 * (1 - each)) for each in _WARMTH]))
 
 
 def slopes(values: Float32Array) -> tuple[Float32Array, Float32Array]:
