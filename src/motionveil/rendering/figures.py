@@ -149,12 +149,13 @@ def layers_of(
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others, hands)
     person = person if pose.sides or head is None else with_shins(person)
     layers = [body := _body(person, pose, outfit, cloth, scale)]
+    skull = None
     if head is not None:
-        layers.append(heads.layer(head, scale))
+        layers.append(skull := heads.layer(head, scale))
         layers += (each for side in pose.sides for each in _sleeve_before(head, side, pose, outfit.top, scale))
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
         if side.opacity:
-            layers.append(behind(_arm(side, reach, scale), body, side.hidden))
+            layers.append(behind(_arm(side, reach, skull, scale), body, side.hidden))
         elif side.hand is not None:
             layer = solid([forearm := guessed_forearm(side.hand, person), *tubes_of(side.hand)], SKIN, scale, (48, 192))
             layers.append(merging(layer if _is_bare(person) else in_sleeve(layer, forearm, outfit.top), side.hand))
@@ -199,12 +200,17 @@ def _sleeve_before(head: Head, side: _Side, pose: _Pose, top: Colour, scale: flo
     (shoulder, elbow), centre = side.arm[:2], complex(head.x, head.y)
     distance = np.abs(np.linspace(shoulder, elbow, 8)[3:] - centre).min() / head.radius
     if opacity := side.opacity * side.nearness * float(np.interp(distance, (0.9, 1.3), (1, 0))):
-        layer = solid([[Ball(shoulder, 0, 0.18 * pose.reach), Ball(elbow, 0, 0.17 * pose.reach)]], top, scale, (24, 72))
+        layer = solid(
+            [[Ball(shoulder, 0, 0.18 * pose.reach), Ball(side.sleeve_ends[1], 0, 0.18 * pose.reach)]],
+            top,
+            scale,
+            (24, 72),
+        )
         fading = np.interp(np.hypot(*layer.window.offsets(centre)) / head.radius, (1.7, 2.4), (1, 0))
         yield layer._replace(opacity=opacity, fading=fading.astype(np.float32))
 
 
-def _arm(side: _Side, reach: float, scale: float) -> Layer:
+def _arm(side: _Side, reach: float, head: Layer | None, scale: float) -> Layer:
     """The bare part of an arm, from the hem of its sleeve on. A forearm alone would look stuck on."""
     shoulder, elbow, wrist, _ = side.arm
     # What a forearm lacks of its length points at the camera.
@@ -218,8 +224,10 @@ def _arm(side: _Side, reach: float, scale: float) -> Layer:
     beyond = (0.5 + (x * along.real + y * along.imag) * layer.window.scale / 1.5).clip(0, 1)
     strokes = (Stroke([each.centre for each in tube], [each.radius for each in tube]) for tube in (arm[1:], *hand))
     is_far = np.hypot(x, y) > arm[0].radius + 2 / layer.window.scale
-    fading = np.max([beyond, is_far, layer.window.mask(strokes) / 255], 0)
-    return layer._replace(opacity=side.opacity, fading=fading.astype(np.float32))
+    upper = layer._replace(fading=np.maximum(beyond, is_far))
+    upper = upper if head is None else behind(upper, head, 1 - side.nearness)
+    fading = np.maximum(np.array(upper.fading), layer.window.mask(strokes) / np.float32(255), dtype=np.float32)
+    return layer._replace(opacity=side.opacity, fading=fading)
 
 
 def _is_bare(person: Silhouette) -> bool:
@@ -277,10 +285,10 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     light = _light(shape, pose, cloth, window)
     folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)
-    pixels = cv2.multiply(colours, cv2.merge([cv2.convertScaleAbs(light * folds)] * 3), scale=1 / 128)
+    pixels = cv2.multiply(blurred(colours, 0.8), cv2.merge([cv2.convertScaleAbs(light * folds)] * 3), scale=1 / 128)
     if skin.any():
-        cv2.copyTo(cv2.multiply(on_skin(light), (*SKIN, 0), scale=1 / 200), skin >> 7, pixels)
-    pixels = blurred(pixels, 0.6)
+        share = ((blurred(skin, 1.0) - np.float32(128)) * np.float32(max(sigma, 1) / 128) + 0.5).clip(0, 1)
+        pixels = cv2.blendLinear(cv2.multiply(on_skin(light), (*SKIN, 0), scale=1 / 200), pixels, share, 1 - share)
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
 
 
@@ -292,7 +300,9 @@ def _without_head(
     is_close_up = head.radius > max(0.12 * size, _CLOSE_UP * min(grid))
     above = _above_shoulders(head, direction(complex(*head[3:5])), window)
     # The parts take raised arms for hair.
-    window.paint(above, (pose.stroke(side.arm[:2], (0.24, 0.2), 0) for side in pose.sides))
+    window.paint(
+        above, (pose.stroke(side.sleeve_ends, [0.21 * max(side.sleeve, side.opacity)] * 2, 0) for side in pose.sides)
+    )
     shape = cv2.subtract(shape, cv2.min(cells, above))
     if pose.sides or head.eyes < 0 or head.down_y <= 0.8 or not is_close_up:
         return shape
@@ -424,7 +434,7 @@ def _hems(colours: UInt8Array, skin: UInt8Array, outfit: Outfit, size: float) ->
     """The brightness (h, w) of clothes, 255 for 1: a top has a collar, and shades the trousers that it hangs over."""
     top = ~cv2.transform(cv2.absdiff(colours, (*outfit.top, 0)), np.full((1, 3), 2.0))
     shadow = cv2.subtract(blurred(top, 0.025 * size), top)
-    collar = cv2.compare(blurred(skin, 0.02 * size), 30, cv2.CMP_GT)
+    collar = cv2.addWeighted(near := blurred(skin, 0.02 * size), 10, near, 0, -170)
     return np.asarray(cv2.addWeighted(shadow, -0.9, collar, -0.25, 255))
 
 
@@ -446,8 +456,10 @@ def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> Floa
 
 def _raised_limbs(pose: _Pose, window: Window) -> Float32Array:
     """(h, w), from 0 to 1, how far the sleeves and the nearer leg stand out. They grow out of the trunk."""
-    # Without a forearm, a sleeve stays open. A round end would look like a breast.
-    limbs = [(each.arm[:2], (0.2, 0.18), each.sleeve, 1 - each.opacity) for each in pose.sides]
+    # Without a forearm, a sleeve stays flat and open. A round end would look like a breast.
+    limbs = [
+        (each.arm[:2], (0.2, 0.18), each.sleeve * (0.4 + 0.6 * each.opacity), 1 - each.opacity) for each in pose.sides
+    ]
     limbs += [(each.leg[:3], (0.3, 0.25, 0.18), 1.0, 0.0) for each in pose.sides[1:] if each.seen >= 2]
     raised = np.zeros(window.shape, np.float32)
     for points, radii, strength, openness in limbs:

@@ -101,7 +101,7 @@ def _haze(figure: Figure, shape: tuple[int, ...]) -> Float32Array:
     canvas = np.zeros((*shape, 4), np.uint8)
     for layer in figure.layers:
         lay(canvas, len(canvas) / figure.person.grid[0], layer)
-    return blurred(canvas, _SCALE * figure.blur).astype(np.float32)
+    return blurred(canvas, max(0.9, _SCALE * figure.blur)).astype(np.float32)
 
 
 def _lay_haze(picture: UInt8Array, haze: Float32Array, room: Float32Array) -> None:

@@ -42,10 +42,11 @@ class Mitten(NamedTuple):
         return cls(wrist, along, min(max(2 * ((thumb - knuckles) / (along or 1)).imag, -_THUMB), _THUMB), reach)
 
     def tubes(self) -> list[Tube]:
-        """The palm with the fingers, and the thumb."""
+        """Closed fingers, and the thumb."""
         wrist, along, across, reach = self
-        palm, thumb = ((0, 0.095), (0.65, 0.13), (1.15, 0.095)), ((0.2, 0.08), (complex(0.7, across), 0.045))
-        return [[Ball(wrist + place * along, 0, radius * reach) for place, radius in each] for each in (palm, thumb)]
+        palm = (((0.35 + 0.7j * each, 0.08), (1.5 - abs(each) + 1.05j * each, 0.034)) for each in _COLUMNS)
+        thumb = (0.2, 0.075), (complex(0.75, across), 0.038)
+        return [[Ball(wrist + place * along, 0, radius * reach) for place, radius in each] for each in (*palm, thumb)]
 
     def opened(self, hand: Float32Array, share: float) -> Float32Array:
         """Keypoints (21, 4) at this share of the way from closed fingers in the place of the mitten to a hand."""

@@ -15,6 +15,7 @@ _LUMA = 0.299, 0.587, 0.114
 _DIMMEST, _WELL_LIT = 0.75, 160  # exposure of figures in the dark, and the level of highlights from which it is 1
 _CAST = 0.12  # the most by which the colour of the light changes a channel
 _MUTED, _ABOVE = 0.9, 20  # share of grey in a large, wholly vague top, and its levels above a dark scene
+_SLATE = 0.8, 1.05, 1.15  # its tint; mixed with a neutral grey, orange would look like bare skin
 _DISTANT = 0.15, 0.3  # lengths, relative to the short side, between which a figure ceases to need contrast
 _CONTRAST, _BRIGHT = 85, 140  # its levels of luma, and the background from which a top is darker rather than lighter
 
@@ -43,7 +44,8 @@ class Lighting:
         """The colour of somebody's top. Distant figures must stand out, and large, vague shapes must not."""
         length = max(person.shares.shape) / min(person.grid)
         gain = np.interp(length, _DISTANT, (self._lumas[person.number] / np.dot(usual, _LUMA), 1))
-        colour, grey = np.multiply(usual, min(gain, 255 / max(usual))), min(120.0, self._brightness + _ABOVE)
+        colour = np.multiply(usual, min(gain, 255 / max(usual)))
+        grey = np.multiply(_SLATE, min(120.0, self._brightness + _ABOVE))
         return [*map(float, colour + _MUTED * person.vagueness * min(1.0, 2 * length) ** 2 * (grey - colour))]
 
     def exposed(self, layer: Layer) -> Layer:
