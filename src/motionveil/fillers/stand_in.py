@@ -88,7 +88,7 @@ class StandIn:
             nonlocal clothes
             clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
             figures, scale = list[Figure](), len(picture) / len(hidden)
-            lighting.measure(picture, (each for each, _ in people), time, is_cut=flow is None)
+            lighting.measure(picture, time, is_cut=flow is None)
             for index, (seen, usual) in enumerate(people, 1):
                 person = continued_behind(seen, (each for each, _ in people[index:]))
                 outfit = usual._replace(top=lighting.top(usual.top, seen))

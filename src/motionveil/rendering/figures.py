@@ -53,7 +53,7 @@ from .layers import (
     slopes,
     with_shadows,
 )
-from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded, with_shins
+from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded
 from .trousers import add_trousers, part_legs
 from .tubes import Ball, solid
 
@@ -147,7 +147,6 @@ def layers_of(
     head = _distant_head(person, cloth.waist) if person.head is None else Head(*person.head.tolist())
     hands = [each.hand for each in sides if each.hand is not None]
     pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others, hands)
-    person = person if pose.sides or head is None else with_shins(person)
     layers = [body := _body(person, pose, outfit, cloth, scale)]
     skull = None
     if head is not None:
@@ -435,7 +434,7 @@ def _hems(colours: UInt8Array, skin: UInt8Array, outfit: Outfit, size: float) ->
     top = ~cv2.transform(cv2.absdiff(colours, (*outfit.top, 0)), np.full((1, 3), 2.0))
     shadow = cv2.subtract(blurred(top, 0.025 * size), top)
     collar = cv2.addWeighted(near := blurred(skin, 0.02 * size), 10, near, 0, -170)
-    return np.asarray(cv2.addWeighted(shadow, -0.9, collar, -0.25, 255))
+    return np.asarray(cv2.addWeighted(blurred(shadow, 0.8), -0.9, collar, -0.25, 255))
 
 
 def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> Float32Array:
@@ -458,9 +457,9 @@ def _raised_limbs(pose: _Pose, window: Window) -> Float32Array:
     """(h, w), from 0 to 1, how far the sleeves and the nearer leg stand out. They grow out of the trunk."""
     # Without a forearm, a sleeve stays flat and open. A round end would look like a breast.
     limbs = [
-        (each.arm[:2], (0.2, 0.18), each.sleeve * (0.4 + 0.6 * each.opacity), 1 - each.opacity) for each in pose.sides
+        (each.arm[:2], [0.2, 0.18], each.sleeve * (0.4 + 0.6 * each.opacity), 1 - each.opacity) for each in pose.sides
     ]
-    limbs += [(each.leg[:3], (0.3, 0.25, 0.18), 1.0, 0.0) for each in pose.sides[1:] if each.seen >= 2]
+    limbs += [(each.leg[:3], [0.3, 0.25, 0.18], 1.0, 0.0) for each in pose.sides[1:] if each.seen >= 2]
     raised = np.zeros(window.shape, np.float32)
     for points, radii, strength, openness in limbs:
         (x, y), bone = window.offsets(points[0]), points[1] - points[0]

@@ -66,17 +66,19 @@ def as_points(keypoints: Float32Array) -> list[complex]:
 def tubes_of(hand: Float32Array) -> list[Tube]:
     """The palm and the fingers of a hand (21, 4), whose wrist is at a depth of 0."""
     at, size, depths = as_points(hand), size_of_hand(hand), (hand[:, 3] - hand[0, 3]).tolist()
-    size = max(size, 0.85 * float(np.linalg.norm((hand[9] - hand[0])[[0, 1, 3]])))  # it may point at the camera
+    # A palm that points at the camera is longer than it looks.
+    size = float(np.clip(0.85 * np.linalg.norm((hand[9] - hand[0])[[0, 1, 3]]), size, 1.4 * size))
     width = min(0.112 * size, 0.085 * size + 2.6)  # small fingers are thicker than in life, to stay readable
     for tip in range(4, len(at), 4):  # the last landmark is the pad of a finger, not its end
         at[tip] += 0.1 * (at[tip] - at[tip - 1])
+    at[1] += 0.25 * ((at[0] + at[9]) / 2 - at[1])  # the first landmark of the thumb lies on the edge of its ball
 
     def tube(joints: Sequence[int], radii: Sequence[float]) -> Tube:
         return [Ball(at[each], depths[each], radius * width) for each, radius in zip(joints, radii, strict=True)]
 
     fingers = (tube(each, (1.9, 1.25, 1.02, 0.9, 0.8)) for each in FINGERS[1:])
     webs = tube((2, 5), (1.1, 0.9)), tube((1, 5, 9, 13, 17), (1.7, 1.2, 1.2, 1.2, 1.1))
-    return [tube(FINGERS[0], (1.9, 1.8, 1.35, 1.1, 0.9)), *fingers, *webs]
+    return [tube(FINGERS[0], (1.9, 1.8, 1.25, 1.05, 0.9)), *fingers, *webs]
 
 
 def guessed_forearm(hand: Float32Array, person: Silhouette) -> Tube:
@@ -96,7 +98,7 @@ def merging(layer: Layer, hand: Float32Array) -> Layer:
     wrist, size = complex(*hand[0, :2]), size_of_hand(hand)
     back, (x, y) = direction(wrist - complex(*hand[9, :2])), layer.window.offsets(wrist)
     start = max(((each - wrist) / back).real for each in as_points(hand))
-    beyond = (x * back.real + y * back.imag - start) / size
+    beyond = (x * back.real + y * back.imag - start) / (size or 1)
     return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
 
 

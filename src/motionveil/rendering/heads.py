@@ -31,7 +31,7 @@ _SHAPE: tuple[_Form, ...] = (
 )
 _EARS = tuple(((side * 0.85, 0.17, -0.03), (0.13, 0.26, 0.16), 0.15) for side in (-1, 1))
 _NOSE = ((0, 0.21, 0.97), (0.125, 0.26, 0.13), 0.5), ((0, 0.38, 0.99), (0.19, 0.1, 0.12), 0.0)
-_FINE = 6  # radius in pixels from which ears and a nose can be seen
+_FINE = 3  # radius in pixels from which ears and a nose can be seen
 
 
 class Heads:
@@ -44,8 +44,9 @@ class Heads:
         """Draw a head, for a picture with `scale` pixels per cell."""
         centre, right = complex(head.x, head.y), direction(complex(head.down_x, head.down_y)) * -1j
         window, turned = Window.around([centre], 1.5 * head.radius, scale, (28, 176)), complex(*head[5:7]) / right
-        ahead = unit(np.array([turned.real, 0.7 * turned.imag, head.ahead_z + 1e-3]))
-        sideways = unit(np.array([-ahead[2], 0, ahead[0]]))
+        ahead = unit(np.array([turned.real, 0.7 * turned.imag, head.ahead_z or 1e-3]))
+        yaw = np.arctan2(ahead[0], -ahead[2])
+        sideways = np.array([np.cos(yaw), 0, np.sin(yaw)])
         upright = np.array([[right.real, right.imag, 0], [-right.imag, right.real, 0], [0, 0, 1]])
         axes, size = np.array([sideways, np.cross(sideways, ahead), ahead]) @ upright, head.radius * window.scale
         x, y = (each / np.float32(head.radius) for each in window.offsets(centre))

@@ -24,7 +24,7 @@ _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they 
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
 # root of its area, and its share of the silhouette.
 _FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
-_SHINS, _DISTANT = 0.22, (14, 24)  # share of its height that a silhouette lacks, and the cells between which that ends
+
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
 
@@ -69,18 +69,6 @@ def _with_hidden(person: Silhouette, box: Box, more: UInt8Array, nearer: Sequenc
     shares[slices(person.box, box)], parts[slices(person.box, box)] = person.shares, person.parts
     is_new = (more > 0) & (shares < 1)
     return person._replace(box=box, shares=np.maximum(shares, is_new), parts=np.where(is_new, more, parts))
-
-
-def with_shins(person: Silhouette) -> Silhouette:
-    """Somebody distant who stands, stretched down to their feet. Their shins are too thin for the silhouette."""
-    _, top, width, height = cv2.boundingRect((person.shares > 0.5).view(np.uint8))
-    stretch = np.interp(height, _DISTANT, (_SHINS, 0)) * np.interp(height / max(1, width), (1.3, 1.8), (0, 1))
-    if not stretch or not (person.parts == _LEG).any():
-        return person
-    box = *person.box[:3], min(person.grid[0], person.box[3] + round(stretch * height))
-    matrix, size = np.array([[1, 0, 0], [0, 1 + stretch, -stretch * top]]), (box[2] - box[0], box[3] - box[1])
-    parts = cv2.warpAffine(person.parts, matrix, size, flags=cv2.INTER_NEAREST)
-    return person._replace(box=box, shares=cv2.warpAffine(person.shares, matrix, size), parts=parts)
 
 
 def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Window) -> UInt8Array:

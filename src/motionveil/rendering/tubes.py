@@ -54,7 +54,7 @@ def solid(tubes: Sequence[Tube], colour: Colour, scale: float, sides: tuple[int,
         return blurred(values * weights, sigma) / (blurred(weights, sigma) + np.float32(1e-6))
 
     crevices = np.tanh((mean(heights, opacity, 0.8 * width) - heights).clip(0) * (1.3 / width))
-    light = lit(x, y, z) * (1 - _CREVICE * crevices)
+    light = lit(x, y, 0.6 * z) * (1 - _CREVICE * crevices)
     # The thick tubes of a palm or an elbow melt into one; fingers stay apart.
     thick = (4 * radii / width - 3.6).clip(0, 1) * opacity
     light += thick * (mean(light, thick, 0.55 * width) - light)
@@ -88,8 +88,8 @@ def _surfaces(tubes: Sequence[Tube], window: Window) -> Iterator[_Surface]:
         axis, length = direction(end - start), max(abs(end - start), 1e-3)
         along, aside = x * axis.real + y * axis.imag, (y * axis.real - x * axis.imag) ** 2
         share = (along / length).clip(0, 1)
-        radius = first + share * (last - first)
-        rim = radius - np.sqrt(aside + (along - share * length) ** 2)
+        radius = np.asarray(first + share * (last - first), np.float32)
+        rim = radius - np.sqrt(aside + (along - share * length) ** 2, dtype=np.float32)
         # A bone that points at the camera shows a cross-section that lies further along it.
         sine = (far - near) / abs(complex(length, far - near))
         share = ((along + sine * np.sqrt((radius**2 - aside).clip(0))) / length).clip(0, 1)
