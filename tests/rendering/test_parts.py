@@ -34,6 +34,16 @@ def test_a_part_is_covered_and_drawn_where_only_landmarks_show_it(labels: list[s
     assert len(drawn) == 1
 
 
+@pytest.mark.parametrize("is_known", [True, False])
+def test_fingers_that_were_not_found_are_covered_beyond_the_knuckles(is_known: bool) -> None:
+    points = np.array(walker().keypoints)
+    points[:HIP:2, :2] = (80, 50), (120, 50), (155, 50), (165, 52), (165, 48), (160, 46)
+    points[HANDS[0]] = 160, 50, is_known, 0
+    frame = SceneFrame(0, GRID, None, [Subject([replace(walker(), keypoints=points)], [1.0])])
+    covered, *_ = Selection(Where(), labels=BODY_PARTS)._cells(frame, _Choice(Where(), {}), GRID)
+    assert covered[56, [178, 195]].tolist() == [not is_known, False]
+
+
 def test_a_trunk_goes_on_behind_somebody_else_but_not_behind_a_thing() -> None:
     cells = np.full((100, 80), TORSO, np.uint8)
     cells[20:40, :40] = cells[60:80, :40] = 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from functools import partial, reduce
 from itertools import islice, takewhile
 
@@ -14,7 +15,7 @@ from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
 from ..scene.scene import FRINGE, Keyframe, union
 from .camera import View, largest_shift, rescaled
-from .cover import cells_of
+from .cover import cells_of, cover_landmarks
 from .inpainting import inpainted, inpainted_along_edges
 
 _SIDE = 720  # the largest short side of a plate, in pixels
@@ -106,7 +107,11 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
         in_shot = takewhile(lambda each: each.flows is not None, following)
         soon = (each for other in in_shot for each in other.detections)
         hidden = cells_of(keyframe.detections, keyframe.grid, range(1, FRINGE + 1), room)
-        hidden |= imaging.dilate(cells_of(soon, keyframe.grid, range(1, FRINGE)), _RIM)
+        bodies = cells_of(soon, keyframe.grid, range(1, FRINGE))
+        for each in keyframe.detections:  # a limb can reach far beyond its silhouette
+            cover_landmarks(bodies, each)
+            cover_landmarks(bodies, replace(each, keypoints=each.doubted))
+        hidden |= imaging.dilate(bodies, _RIM)
         image = canvas_of(frame)
         if following and following[0].flows is not None:  # what passes by is no background
             flow = following[0].flows[0]

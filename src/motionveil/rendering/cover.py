@@ -20,6 +20,8 @@ from ..scene.keypoints import (
     HIP,
     INDEX,
     KNEE,
+    PINKY,
+    SHAPED,
     SHOULDER,
     TOE,
     VISIBLE,
@@ -32,6 +34,7 @@ from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, whole
 
 _HAND = 1 + BODY_PARTS.index("hand")
+_FINGERS = 0.32  # radius around fingers that were not found, in upper arms
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -55,7 +58,7 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
     return _dilated(covered, margin) | heads
 
 
-def cover_landmarks(covered: Mask, person: Silhouette) -> None:
+def cover_landmarks(covered: Mask, person: Silhouette | Detection) -> None:
     """Add to a mask (rows, columns) the head, limbs and fingers of somebody, which their silhouette may lack."""
 
     def stroke(points: Float32Array, radius: float) -> None:
@@ -70,6 +73,9 @@ def cover_landmarks(covered: Mask, person: Silhouette) -> None:
         arm, hand = person.keypoints[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)], person.keypoints[HANDS[side]]
         if arm[2, 2] >= COVERED:
             stroke(arm, 0.18 * reach_of(person.keypoints))
+            if hand[0, 2] < (1 + SHAPED) / 2:  # the joints end at the knuckles, and the fingers may point anywhere
+                knuckles = (arm[3] + person.keypoints[PINKY + side]) / 2
+                stroke(np.stack([knuckles + 0.6 * (knuckles - arm[2])] * 2), _FINGERS * reach_of(person.keypoints))
         if (leg := person.keypoints[np.add([HIP, KNEE, ANKLE, TOE], side)])[1:3, 2].min() >= VISIBLE:
             stroke(leg, 0.18 * reach_of(person.keypoints))
         for finger in FINGERS if hand[0, 2] >= COVERED else ():

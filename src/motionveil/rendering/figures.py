@@ -198,7 +198,7 @@ def _sleeve_before(head: Head, side: _Side, pose: _Pose, top: Colour, scale: flo
     """Yield a raised upper arm if it passes in front of a head. Behind that, it would seem to grow out of it."""
     (shoulder, elbow), centre = side.arm[:2], complex(head.x, head.y)
     distance = np.abs(np.linspace(shoulder, elbow, 8)[3:] - centre).min() / head.radius
-    if opacity := side.opacity * side.nearness * float(np.interp(distance, (0.9, 1.3), (1, 0))):
+    if opacity := side.opacity * side.nearness * float(np.interp(distance, (1.15, 1.4), (1, 0))):
         layer = solid(
             [[Ball(shoulder, 0, 0.18 * pose.reach), Ball(side.sleeve_ends[1], 0, 0.18 * pose.reach)]],
             top,

@@ -60,7 +60,8 @@ class Heads:
         colours = cv2.remap(surface, column, row, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
         depth = (rim + colours[..., 3] * np.float32(_THICK / 255)) * (size * 255 / _EDGE) + 128
         light = on_skin(blurred(lit(normals[0], normals[1], -normals[2]), 0.015 * size))
-        pixels = cv2.multiply(cv2.cvtColor(colours, cv2.COLOR_RGBA2RGB), light, scale=1 / 200)
+        # A face is a little darker than the hands, which must stand out in front of it.
+        pixels = cv2.multiply(cv2.cvtColor(colours, cv2.COLOR_RGBA2RGB), light, scale=0.94 / 200)
         return Layer(window, cv2.merge([pixels, cv2.convertScaleAbs(np.maximum(depth, 0))]), _EDGE)
 
     def _painted(self, level: int, eyes: int | None, mouth: int) -> UInt8Array:

@@ -14,7 +14,7 @@ _CAST = 0.12  # the most by which the colour of the light changes a channel
 _MUTED, _ABOVE = 0.9, 20  # share of grey in a large, wholly vague top, and its levels above a dark scene
 _SLATE = 0.8, 1.05, 1.15  # its tint; mixed with a neutral grey, orange would look like bare skin
 _DISTANT = 0.15, 0.3  # lengths, relative to the short side, between which a figure ceases to need contrast
-_VIVID, _BRIGHT = 240, (130, 170)  # the highest channel of its top, and mean levels of a scene between which that ends
+_VIVID, _BRIGHT = 210, (130, 170)  # the highest channel of its top, and mean levels of a scene between which that ends
 
 
 class Lighting:
