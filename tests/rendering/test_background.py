@@ -9,6 +9,7 @@ import pytest
 from motionveil._core.types import UInt8Array
 from motionveil.rendering.background import CleanPlate, fill, future_plates
 from motionveil.rendering.camera import View
+from motionveil.scene.keypoints import BODY, ELBOW, HIP, KEYPOINTS, WRIST
 from motionveil.scene.scene import Detection, Keyframe
 
 from ..conftest import clips_of
@@ -24,6 +25,17 @@ def test_a_plate_is_not_taken_from_frames_with_another_exposure() -> None:
     ]
     (plate,) = future_plates(clips_of(frames), keyframes, 0.0)
     assert (plate[80, 80] == (150, 150, 150, 255)).all()
+
+
+@pytest.mark.parametrize("is_doubted", [False, True])
+def test_an_arm_that_only_joints_show_is_no_background(is_doubted: bool) -> None:
+    points = np.zeros((len(KEYPOINTS), 4), np.float32)
+    points[BODY], points[ELBOW, 0], points[WRIST:HIP:2, 0] = (30, 80, 1, 0), 70, 110
+    keypoints, doubted = (None, points) if is_doubted else (points, None)
+    person = Detection(10, 60, np.ones((40, 40), np.uint8), 0.9, keypoints=keypoints, doubted=doubted)
+    keyframe = Keyframe(0, (0,), None, np.zeros((160, 160), bool), (person,))
+    (plate,) = future_plates(clips_of(np.full((1, 160, 160, 3), 150, np.uint8)), [keyframe], 0.0)
+    assert plate[[80, 120], 100, 3].tolist() == [0, 255]
 
 
 def test_a_passing_car_does_not_stay_in_the_plate() -> None:
