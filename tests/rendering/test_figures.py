@@ -180,3 +180,9 @@ def test_a_head_at_the_lower_edge_does_not_float(side: int, has_neck: bool) -> N
     parts = np.full((160, 160), 1 + BODY_PARTS.index("hair"), np.uint8)
     parts[136:, :75] = parts[136:, 85:] = 0
     assert picture_of(parts, head=Head(100, 80, 60, 0, 1, 0, 0, -1), side=side)[175, 80].any() == has_neck
+
+
+def test_a_head_alone_has_a_neck_but_no_scraps_of_cloth() -> None:
+    picture = block("hair", head=Head(100, 70, 40, 0, 1, 0, 0, -1))
+    assert picture[130, 100].any()
+    assert (picture[..., 0] >= picture[..., 2]).all()

@@ -282,6 +282,8 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     shape = in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size, sigma)
     if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
+    if head is not None and has_values(person.parts, (0, *HEAD)).all():  # a head alone wears nothing
+        shape, skin = skin, np.full_like(skin, 255)
     light = _light(shape, pose, cloth, window)
     folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)
     pixels = cv2.multiply(blurred(colours, 0.8), cv2.merge([cv2.convertScaleAbs(light * folds)] * 3), scale=1 / 128)
