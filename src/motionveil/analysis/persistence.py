@@ -37,6 +37,7 @@ from ..scene.keypoints import (
 from ..scene.motion import flow_at, is_small, shift_of
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
 from .context import with_context
+from .following import followed
 from .heads import FACE_SIZE
 from .plausibility import has_face, share_beyond_bones, share_under, with_covered, within_frame, without_joints
 from .tuning import INSTANT, NOISE, Tuning
@@ -72,6 +73,7 @@ class _Witness(NamedTuple):
     since: float  # the time from which they were seen in every keyframe
     travel: float  # cells by which the picture has moved at their place since then
     evidence: float = 0.0
+    near: Sequence[Keyframe] = ()  # known only to the witness who is being decided on
 
 
 class _Weighed(NamedTuple):
@@ -93,7 +95,8 @@ def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
 
 def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield keyframes in which no limb or head vanishes or twitches for an instant. It follows smoothing."""
-    keyframes = _decided(_weighed(keyframes, None, tuning), _bridged, tuning)
+    for _ in range(2):  # bridging a long gap can leave a short one, where a mask is poor
+        keyframes = _decided(_weighed(keyframes, None, tuning), _bridged, tuning)
     return _decided(_weighed(keyframes, None, tuning), _unblinking, tuning)
 
 
@@ -151,6 +154,7 @@ def _decided(weighed: Iterable[_Weighed], decide: _Decide, tuning: Tuning) -> It
         for key, now in witnesses.items():
             track = [each.witnesses[key] for each in near if key in each.witnesses]
             index = [each.person for each in track].index(now.person)
+            track[index] = now._replace(near=[each.keyframe for each in near])
             people[now.person] = decide(track, index, tuning.lasting_seconds / 2)
         yield replace(keyframe, detections=tuple(people.get(each, each) for each in keyframe.detections))
 
@@ -204,10 +208,13 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     """In a short gap, joints and the head lie between those before and after, if that place is covered."""
     person, head = track[index].person, _bridged_head(track, index, cost)
     if gap := _gap(track, index, [each.person.has_joints for each in track], cost):
-        first, now, second = _with_same_sides(track, index)[[gap[0], index, gap[1]]]
+        moved = [_followed(track[each], track[index]) for each in (gap[0], index, gap[1])]
+        first, now, second = _with_same_sides(moved, 1)
         first, second = first[BODY], with_sides_of(second, first)[BODY]
         now[BODY] = first + gap[2] * (second - first)
-        person = replace(person, keypoints=now) if _fits(now[BODY], first, second, person) else person
+        is_instant = moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
+        if _are_poses_alike(first, second) and (is_instant or _is_covered(now[BODY], person)):
+            person = replace(person, keypoints=now)
     return replace(person, head=None if head is None else np.array(head, np.float32))
 
 
@@ -221,12 +228,16 @@ def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: 
     return (before, after, (track[index].time - track[before].time) / seconds) if 0 < seconds < 3 * cost else None
 
 
-def _fits(between: Float32Array, first: Float32Array, second: Float32Array, person: Detection) -> bool:
-    """Whether joints (22, 4) are covered, and between two poses that are alike. Between others they would collapse."""
+def _are_poses_alike(first: Float32Array, second: Float32Array) -> bool:
+    """Whether joints (22, 4) can be interpolated. Between poses that differ much, they would collapse."""
     one, two = (each[:, :2] - each[:, :2].mean(0) for each in (first, second))
-    seen = between[between[:, 2] >= VISIBLE, :2].astype(int).tolist()
+    return bool(np.linalg.norm(one - two) < 0.4 * np.linalg.norm(one + two))
+
+
+def _is_covered(joints: Float32Array, person: Detection) -> bool:
+    seen = joints[joints[:, 2] >= VISIBLE, :2].astype(int).tolist()
     covered = sum(person.within((x - 2, y - 2, x + 3, y + 3)).any() for x, y in seen)
-    return bool(np.linalg.norm(one - two) < 0.4 * np.linalg.norm(one + two) and covered > 0.6 * len(seen))
+    return bool(covered > 0.6 * len(seen))
 
 
 def _unblinking(track: Sequence[_Witness], index: int, cost: float) -> Detection:
@@ -316,11 +327,13 @@ def _bridged_head(track: Sequence[_Witness], index: int, cost: float) -> Head | 
     """See `_bridged`."""
     if not (gap := _gap(track, index, [each.person.head is not None for each in track], cost)):
         return None if track[index].person.head is None else _head_of(track[index])
-    first, second = _head_of(before := track[gap[0]]), _head_of(after := track[gap[1]])
+    before, after = (_followed(track[each], track[index]) for each in gap[:2])
+    first, second = _head_of(before), _head_of(after)
     head = Head(*(one + gap[2] * (two - one) for one, two in zip(first, second, strict=True)))
     head = head._replace(eyes=1 if min(first.eyes, second.eyes) >= 0 else -1)
     # If a mask lacks the head only for an instant, it is the mask that is wrong.
-    fits = after.time - before.time < cost or share_under(head, track[index].person, range(1, FRINGE + 1)) > 0.25
+    is_covered = share_under(head, track[index].person, range(1, FRINGE + 1), track[index].grid) > 0.25
+    fits = after.time - before.time < INSTANT or is_covered
     return head if fits and _are_alike(first, second) else None
 
 
@@ -438,16 +451,26 @@ def _head_of(witness: _Witness) -> Head:
     return Head(*np.array(witness.person.head).tolist())
 
 
+def _followed(then: _Witness, now: _Witness) -> _Witness:
+    return then._replace(person=followed(then.person, then.time, now.time, now.near))
+
+
 def _carried(then: _Witness, now: _Witness, guess: Head | None) -> Head | None:
-    """The head of another time in the place of a guess, or else in its old place if the parts still show one there."""
-    head = _head_of(then)
+    """The head of another time: where flow takes it, in the place of a guess, or else in its old place on the body."""
+    head, person = _head_of(then), now.person.as_drawn()
     head = head._replace(eyes=1 if head.eyes >= 0 else -1, mouth=0)
-    # A head moves with the picture. One that is farther away is something else, to which the mask has passed.
+
+    def fits(each: Head) -> bool:
+        return share_under(each, person, HEAD, now.grid) > 0.25 and share_under(each, person, grid=now.grid) > 0.6
+
+    here = _followed(then, now)
+    if here.person is not then.person and fits(moved := Head(*_head_of(here)[:2], *head[2:])):
+        return moved
+    # A head that is farther away than the picture has moved is something else, to which the mask has passed.
     travel = abs(now.travel - then.travel) if now.since == then.since else np.inf
     reach = 2 * (head.radius if head.radius > _CLOSE_UP * now.grid[0] else head.radius + travel)
     if guess and _are_alike(guess, head) and np.hypot(guess.x - head.x, guess.y - head.y) < reach:
         return head._replace(x=guess.x, y=guess.y)
     x, y = head[:2] + (now.centre - then.centre) * (np.linalg.norm(now.centre - then.centre) < reach)
-    person = now.person.as_drawn()
     head = max(head, head._replace(x=x, y=y), key=lambda each: share_under(each, person, HEAD))
-    return head if share_under(head, person, HEAD) > 0.25 and share_under(head, person) > 0.6 else None
+    return head if fits(head) else None

@@ -28,7 +28,7 @@ from ..scene.keypoints import (
     reach_of,
     size_of_hand,
 )
-from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, united, whole
+from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, intersection, united, whole
 from .heads import with_head
 from .landmarks import hull_of
 from .tuning import NOISE
@@ -55,10 +55,13 @@ def plausible(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
         yield replace(keyframe, detections=_with_own_hands([*map(_with_free_face, people)], keyframe.grid))
 
 
-def share_under(head: Head, person: Detection, parts: Iterable[int] = range(1, FRINGE)) -> float:
-    """The share of the middle of a head that lies on these parts of somebody."""
+def share_under(
+    head: Head, person: Detection, parts: Iterable[int] = range(1, FRINGE), grid: tuple[int, int] | None = None
+) -> float:
+    """The share of the middle of a head that lies on these parts of somebody. Given a grid, of its cells in that."""
     x, y, reach = round(head.x), round(head.y), round(0.7 * head.radius)
-    return float(has_values(person.within((x - reach, y - reach, x + reach + 1, y + reach + 1)), parts).mean())
+    box = x - reach, y - reach, x + reach + 1, y + reach + 1
+    return float(has_values(person.within((grid and intersection(box, whole(grid))) or box), parts).mean())
 
 
 def share_beyond_bones(person: Detection, parts: Iterable[int]) -> float:

@@ -31,6 +31,7 @@ from .bodies import GROWTH
 from .context import with_context
 from .enclosure import without_enclosed
 from .fingers import with_lasting_fingers
+from .following import followed
 from .persistence import persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
@@ -240,14 +241,23 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             has_its_size = person.head is not None and 1 / GROWTH < person.head[2] / head[2] < GROWTH
             is_borne_out = person.has_joints and person.is_recognised and has_its_size
             is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
-            head = person.head if is_own and person.head is not None else head
+            here = person.head if is_own else _steady_head(_followed(track, keyframe.time, near))
+            head = head if here is None else here
             steady[person.track] = Head(*head.tolist())
             track = [(time, each if time else replace(each, head=head)) for time, each in track]
+        if not person.has_joints and (person.head is None or any(each.has_joints for _, each in track)):
+            track = _followed(track, keyframe.time, near)
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         detections.append(person if is_bare else _with_doubted_arms(_with_neighbours(person, track), track))
     return replace(
         keyframe, detections=with_heads_apart([_with_own_head(each, steady, keyframe.grid) for each in detections])
     )
+
+
+def _followed(
+    track: Sequence[tuple[float, Detection]], now: float, near: Sequence[Keyframe]
+) -> list[tuple[float, Detection]]:
+    return [(time, followed(each, now + time, now, near)) for time, each in track]
 
 
 def _with_steady_shape(person: Detection, track: Sequence[tuple[float, Detection]], is_still: Mask) -> Detection:
