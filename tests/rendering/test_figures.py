@@ -175,9 +175,12 @@ def test_a_raised_arm_hides_the_head_only_if_it_is_nearer(depth: float, is_in_fr
     assert (blue > red) == is_in_front
 
 
-@pytest.mark.parametrize(("side", "has_neck"), [(180, True), (300, False)])
-def test_a_head_at_the_lower_edge_does_not_float(side: int, has_neck: bool) -> None:
+@pytest.mark.parametrize(
+    ("side", "part", "has_neck"), [(180, "torso", True), (300, "torso", False), (300, "hair", True)]
+)
+def test_a_head_at_the_lower_edge_or_alone_does_not_float(side: int, part: str, has_neck: bool) -> None:
     parts = np.full((160, 160), 1 + BODY_PARTS.index("hair"), np.uint8)
+    parts[136:] = 1 + BODY_PARTS.index(part)
     parts[136:, :75] = parts[136:, 85:] = 0
     assert picture_of(parts, head=Head(100, 80, 60, 0, 1, 0, 0, -1), side=side)[175, 80].any() == has_neck
 

@@ -61,10 +61,10 @@ def test_a_hand_shades_its_figure_away_from_the_light_but_not_the_scene() -> Non
     assert np.array_equal(plain[170:], shaded[170:])
 
 
-def test_an_elbow_is_bare_and_a_shoulder_is_not() -> None:
+def test_a_sleeve_reaches_the_wrist() -> None:
     keypoints = np.array(walker().keypoints)
     keypoints[SHOULDER, :2], keypoints[ELBOW, :2], keypoints[WRIST:HIP:2, :2] = (55, 50), (15, 50), (15, 15)
-    assert drawn(replace(walker(), keypoints=keypoints))[50, [23, 40]].argmax(1).tolist() == [0, 2]
+    assert drawn(replace(walker(), keypoints=keypoints))[[15, 32, 50], [15, 15, 30]].argmax(1).tolist() == [0, 2, 2]
 
 
 @pytest.mark.parametrize(("eyes", "has_nose"), [(1, True), (-1, False)])

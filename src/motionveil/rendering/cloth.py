@@ -12,10 +12,11 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.motion import warped
 from ..scene.scene import has_values
-from .layers import Window, blurred, lit, slopes
+from .layers import Window, blurred, direction, lit, slopes
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
+_DEEPEST = 0.25  # change of brightness in a fold; deeper ones look like stains
 _STEP = 5  # cells between the samples of its maps, until a flow has its own
 _SETTLING = 0.25  # seconds over which a waist and sleeves are averaged
 _FULL = 0.45, 0.6  # shares of the frame between which somebody comes to fill it
@@ -37,7 +38,7 @@ def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
     height = np.asarray(np.average(folds, 0, shares) + 0.07 * abs(noise(0.07, 0.3, -0.3)), np.float32)
     dx, dy = slopes(0.014 * _SIDE * height)
     light = lit(-dx, -dy, 1.0) * (1 + 0.2 * (height - blurred(height, 4))) + 0.018 * noise(0.012, 0.012)
-    levels = [cv2.convertScaleAbs(light, alpha=128 / float(light.mean()))]
+    levels = [cv2.convertScaleAbs(1 + _DEEPEST * np.tanh((light / light.mean() - 1) / _DEEPEST), alpha=128)]
     for _ in range(3):
         levels.append(cv2.pyrDown(levels[-1]))
     return levels
@@ -118,6 +119,15 @@ class Cloth:
         first, start = points[0, 0].astype(float), density * np.array([origin.real, origin.imag])
         points = cv2.add(points, (*((first + start) % period - first), 0, 0))
         return np.asarray(cv2.remap(self._texture[level], points, None, cv2.INTER_LINEAR, None, cv2.BORDER_WRAP))
+
+    def on_sleeve(self, window: Window, elbow: complex, wrist: complex, reach: float) -> UInt8Array:
+        """The same for a sleeve, whose folds wind around the forearm and move with it. reach: see `reach_of`."""
+        level = int(np.clip(np.log2(_SIDE / 3 / reach / window.scale), 0, len(self._texture) - 1))
+        density = (_SIDE >> level) / 3 / reach / direction(wrist - elbow) * 1j**0.5
+        step, start = density / window.scale, density * (window.origin - elbow)
+        matrix = np.array([[step.real, -step.imag, start.real], [step.imag, step.real, start.imag]])
+        flags, size = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP, window.shape[::-1]
+        return np.asarray(cv2.warpAffine(self._texture[level], matrix, size, None, flags, cv2.BORDER_WRAP))
 
     def arms(self, window: Window) -> Float32Array:
         """(h, w), from 0 to 1, where the parts have lately shown arms in a window."""

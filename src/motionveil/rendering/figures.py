@@ -55,7 +55,7 @@ from .layers import (
 )
 from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded
 from .trousers import add_trousers, part_legs
-from .tubes import Ball, solid
+from .tubes import Ball, outline, solid
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
@@ -73,7 +73,8 @@ _DETAIL = 48, 208  # least and most pixels along the longer side at which a body
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
-_BARE = 0.3  # share of an upper arm that its sleeve leaves free
+_FREE = 0.3  # share of an upper arm that the body leaves to the sleeve that is drawn over it
+_LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it must stand out
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the most that a silhouette adds to these
 
@@ -112,8 +113,8 @@ class _Side(NamedTuple):
 
     @property
     def sleeve_ends(self) -> tuple[complex, complex]:
-        """The shoulder and the hem. Without a forearm, a sleeve reaches the elbow."""
-        return self.arm[0], self.arm[1] + _BARE * self.opacity * (self.arm[0] - self.arm[1])
+        """The ends of the part of an upper arm that is drawn with the body. Without a forearm, that is all of it."""
+        return self.arm[0], self.arm[1] + _FREE * self.opacity * (self.arm[0] - self.arm[1])
 
 
 class _Pose(NamedTuple):
@@ -151,10 +152,11 @@ def layers_of(
     skull = None
     if head is not None:
         layers.append(skull := heads.layer(head, scale))
-        layers += (each for side in pose.sides for each in _sleeve_before(head, side, pose, outfit.top, scale))
+    for side in (each for each in sides if each.opacity):
+        layers.append(behind(_sleeve(side, reach, skull, outfit.top, cloth, scale), body, side.hidden))
     for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
         if side.opacity:
-            layers.append(behind(_arm(side, reach, skull, scale), body, side.hidden))
+            layers.append(behind(_hand(side, reach, scale), body, side.hidden))
         elif side.hand is not None:
             layer = solid([forearm := guessed_forearm(side.hand, person), *tubes_of(side.hand)], SKIN, scale, (48, 192))
             layers.append(merging(layer if _is_bare(person) else in_sleeve(layer, forearm, outfit.top), side.hand))
@@ -194,44 +196,45 @@ def _side(keypoints: Float32Array, side: int) -> _Side:
     return _Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness)
 
 
-def _sleeve_before(head: Head, side: _Side, pose: _Pose, top: Colour, scale: float) -> Iterator[Layer]:
-    """Yield a raised upper arm if it passes in front of a head. Behind that, it would seem to grow out of it."""
-    (shoulder, elbow), centre = side.arm[:2], complex(head.x, head.y)
-    distance = np.abs(np.linspace(shoulder, elbow, 8)[3:] - centre).min() / head.radius
-    if opacity := side.opacity * side.nearness * float(np.interp(distance, (1.15, 1.4), (1, 0))):
-        layer = solid(
-            [[Ball(shoulder, 0, 0.18 * pose.reach), Ball(side.sleeve_ends[1], 0, 0.18 * pose.reach)]],
-            top,
-            scale,
-            (24, 72),
-        )
-        fading = np.interp(np.hypot(*layer.window.offsets(centre)) / head.radius, (1.7, 2.4), (1, 0))
-        yield layer._replace(opacity=opacity, fading=fading.astype(np.float32))
-
-
-def _arm(side: _Side, reach: float, head: Layer | None, scale: float) -> Layer:
-    """The bare part of an arm, from the hem of its sleeve on. A forearm alone would look stuck on."""
+def _sleeve(side: _Side, reach: float, head: Layer | None, top: Colour, cloth: Cloth, scale: float) -> Layer:
+    """A long sleeve that grows out of the shoulder. A bare forearm would flash whenever it is found or lost."""
     shoulder, elbow, wrist, _ = side.arm
     # What a forearm lacks of its length points at the camera.
     depth = 0.2 * reach + 0.5 * max(0.0, (0.85 * reach) ** 2 - abs(wrist - elbow) ** 2) ** 0.5
-    hem, muscle = elbow + _BARE * (shoulder - elbow), 0.7 * elbow + 0.3 * wrist
-    balls = (hem, 1.3, 0.165), (elbow, 1, 0.145), (muscle, 0.7, 0.15), (wrist, 0, 0.105)
+    start, cuff = 0.8 * shoulder + 0.2 * elbow, 0.75 * wrist + 0.25 * elbow
+    balls = (start, 1.5, 0.195), (elbow, 1, 0.175), (0.7 * elbow + 0.3 * wrist, 0.7, 0.17), (cuff, 0.25, 0.14)
     arm = [Ball(place, share * depth, radius * reach) for place, share, radius in balls]
-    hand, sides = (side.mitten.tubes(), (24, 96)) if side.hand is None else (tubes_of(side.hand), (48, 224))
-    layer = solid([arm, *hand], SKIN, scale, sides)
-    along, (x, y) = direction(elbow - shoulder), layer.window.offsets(hem)
-    beyond = (0.5 + (x * along.real + y * along.imag) * layer.window.scale / 1.5).clip(0, 1)
-    strokes = (Stroke([each.centre for each in tube], [each.radius for each in tube]) for tube in (arm[1:], *hand))
-    is_far = np.hypot(x, y) > arm[0].radius + 2 / layer.window.scale
-    upper = layer._replace(fading=np.maximum(beyond, is_far))
+    layer = solid([arm], [_LIGHTER * each for each in top], scale, (24, 96))
+    x, y = layer.window.offsets(shoulder)
+    upper = layer._replace(fading=(np.hypot(x, y) * np.float32(3 / reach) - 0.8).clip(0, 1))
     upper = upper if head is None else behind(upper, head, 1 - side.nearness)
-    fading = np.maximum(np.array(upper.fading), layer.window.mask(strokes) / np.float32(255), dtype=np.float32)
-    return layer._replace(opacity=side.opacity, fading=fading)
+    folds = cloth.on_sleeve(layer.window, elbow, wrist, reach)
+    pixels = cv2.multiply(layer.pixels, cv2.merge([folds] * 3 + [np.full_like(folds, 128)]), scale=1 / 128)
+    fading = np.maximum(np.array(upper.fading), outline([arm[1:]], layer.window), dtype=np.float32)
+    return layer._replace(pixels=pixels, opacity=side.opacity, fading=fading)
+
+
+def _hand(side: _Side, reach: float, scale: float) -> Layer:
+    """The hand and wrist that come out of a sleeve."""
+    _, elbow, wrist, _ = side.arm
+    cuff = wrist + 0.18 * (elbow - wrist)
+    hand, sides = (side.mitten.tubes(), (16, 56)) if side.hand is None else (tubes_of(side.hand), (48, 192))
+    stem = [Ball(cuff, 0.06 * reach, 0.115 * reach), Ball(wrist, 0, 0.1 * reach)]
+    layer = solid([stem, *hand], SKIN, scale, sides)
+    along, (x, y) = direction(wrist - elbow), layer.window.offsets(cuff)
+    beyond = (0.5 + (x * along.real + y * along.imag + 0.04 * reach) * layer.window.scale / 1.5).clip(0, 1)
+    return layer._replace(
+        opacity=side.opacity, fading=np.maximum(beyond, outline(hand, layer.window), dtype=np.float32)
+    )
 
 
 def _is_bare(person: Silhouette) -> bool:
-    """Whether much of a silhouette is hand. Lesser patches come and go."""
-    return bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
+    """Whether a silhouette has no head, and much of it is hand. On a trunk, such patches look like torn clothes."""
+    return person.head is None and bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
+
+
+def _is_head_alone(person: Silhouette) -> bool:
+    return bool(has_values(person.parts, (0, *HEAD)).all())
 
 
 def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: float) -> Layer:
@@ -252,7 +255,8 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     if (head := pose.head) is not None:
         shape = _without_head(shape, part(HEAD), head, pose, window, person.grid)
     if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit)
+        if not _is_bare(person):  # the parts take a dark sleeve for a leg
+            add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit)
         if head is not None:  # the parts take a dark shoulder for a leg
             window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [_CHEST * head.radius] * 2, outfit.top)])
     if pose.sides:
@@ -261,7 +265,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
     elif _is_bare(person):
-        bare = [_HAND, _ARM, *HEAD[1:]] if head is None else [_HAND]  # the parts confuse these in a lone hand
+        bare = [_HAND, _ARM, *HEAD[1:]]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
         clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
         skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
@@ -282,7 +286,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
     shape = in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size, sigma)
     if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
-    if head is not None and has_values(person.parts, (0, *HEAD)).all():  # a head alone wears nothing
+    if head is not None and _is_head_alone(person):  # it wears nothing
         shape, skin = skin, np.full_like(skin, 255)
     light = _light(shape, pose, cloth, window)
     folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)
@@ -422,6 +426,8 @@ def _neck(head: Head, person: Silhouette, shape: UInt8Array, window: Window) -> 
     """The mask of a neck from a head to the body below it, in the frame or just beyond; None if there is none."""
     centre = complex(head.x, head.y)
     below = centre + head.radius * (1.9 * direction(complex(*head[3:5])) - 0.35 * complex(*head[5:7]))
+    if _is_head_alone(person):  # the body is not known, and what is left of the mask comes and goes
+        return window.mask([Stroke([centre, 0.3 * centre + 0.7 * below], [0.55 * head.radius] * 2)])
     near = cv2.moments(cv2.min(window.mask([Stroke([below] * 2, [head.radius] * 2)]), shape))
     if near["m00"] < 25 * (head.radius * window.scale) ** 2:
         is_cut = person.box[3] >= person.grid[0] and below.imag + head.radius / 2 > person.grid[0] and head.down_y > 0.8

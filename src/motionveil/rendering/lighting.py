@@ -10,7 +10,7 @@ from .layers import Colour, Layer
 
 _SECONDS = 1.0  # over which the light is averaged
 _DIMMEST, _WELL_LIT = 0.8, 140  # exposure of figures in the dark, and the level of highlights from which it is 1
-_CAST = 0.12  # the most by which the colour of the light changes a channel
+_CAST = 0.06  # the most by which the colour of the light changes a channel
 _MUTED, _ABOVE = 0.9, 20  # share of grey in a large, wholly vague top, and its levels above a dark scene
 _SLATE = 0.8, 1.05, 1.15  # its tint; mixed with a neutral grey, orange would look like bare skin
 _DISTANT = 0.15, 0.3  # lengths, relative to the short side, between which a figure ceases to need contrast

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array
-from .layers import Colour, Layer, Window, blurred, direction, lit, on_skin
+from .layers import Colour, Layer, Stroke, Window, blurred, direction, lit, on_skin
 
 _EDGE = 3.0  # see `Layer.edge`
 _CREVICE = 0.6  # darkness of the deepest crevice
@@ -57,9 +57,15 @@ def solid(tubes: Sequence[Tube], colour: Colour, scale: float, sides: tuple[int,
     light = lit(x, y, 0.6 * z) * (1 - _CREVICE * crevices)
     # The thick tubes of a palm or an elbow melt into one; fingers stay apart.
     thick = (4 * radii / width - 3.6).clip(0, 1) * opacity
-    light += thick * (mean(light, thick, 0.55 * width) - light)
+    light += thick * (mean(light, thick, 0.4 * width) - light)
     pixels = cv2.multiply(on_skin(blurred(light, 0.6)), (*colour, 0), scale=1 / 200)
     return Layer(window, cv2.merge([pixels, cv2.convertScaleAbs(opacity, alpha=255)]), _EDGE)
+
+
+def outline(tubes: Iterable[Tube], window: Window) -> Float32Array:
+    """(h, w), 1 on tubes and 0 elsewhere."""
+    strokes = (Stroke([each.centre for each in tube], [each.radius for each in tube]) for tube in tubes)
+    return np.asarray(window.mask(strokes) / 255, np.float32)
 
 
 def _nearest(surfaces: Iterable[_Surface], shape: tuple[int, int]) -> Float32Array:
