@@ -17,7 +17,7 @@ from ..imaging import Map
 LIGHT = (-0.42, -0.58, 0.70)
 """The direction from which the light comes; z is towards the camera."""
 _WARMTH = 0.92, 1.06, 1.12  # the contrast of red, green and blue on skin
-_SHADOW = 0.55  # its darkness
+_SHADOW = 0.75  # its darkness
 _ARC = tuple(1j ** (step / 4) for step in range(-4, 5))
 Colour = Sequence[float]  # RGB from 0 to 255
 
