@@ -189,3 +189,11 @@ def test_a_head_alone_has_a_neck_but_no_scraps_of_cloth() -> None:
     picture = block("hair", head=Head(100, 70, 40, 0, 1, 0, 0, -1))
     assert picture[130, 100].any()
     assert (picture[..., 0] >= picture[..., 2]).all()
+
+
+@pytest.mark.parametrize("head", [None, Head(100, 35, 14, 0, 1, 0, 0, -1)])
+def test_a_large_hand_without_fingers_is_bare_only_if_it_is_not_on_a_trunk(head: Head | None) -> None:
+    parts = np.full((160, 160), 1 + BODY_PARTS.index("torso"), np.uint8)
+    parts[60:] = 1 + BODY_PARTS.index("hand")
+    red, _, blue = picture_of(parts, head=head)[130, 100].tolist()
+    assert (red > blue) == (head is None)
