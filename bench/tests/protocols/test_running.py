@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import shutil
-import threading
+from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
+from multiprocessing import get_context
 from pathlib import Path
 
 import pytest
@@ -226,22 +227,16 @@ def test_other_data_are_other_rows(toml: Path, tmp_path: Path) -> None:
     assert len({row.configuration["data"] for row in rows}) == 2
 
 
+def _work(toml: Path, root: Path, folder: Path, threads: int) -> None:
+    torch.set_num_threads(threads)
+    _benchmark(read_experiment(toml), root, folder).run()
+
+
 def test_two_processes_share_the_work(root: Path, toml: Path, tmp_path: Path, whole: list[Row]) -> None:
-    """Here two threads, whose locks exclude each other as those of processes do."""
-    failed: list[BaseException] = []
-
-    def work() -> None:
-        try:
-            _benchmark(read_experiment(toml), root, tmp_path).run()
-        except BaseException as error:
-            failed.append(error)
-
-    threads = [threading.Thread(target=work) for _ in range(2)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    assert not failed
+    """Threads would not do: they share the generator from which networks get their first weights."""
+    with ProcessPoolExecutor(2, get_context("spawn")) as pool:
+        for each in [pool.submit(_work, toml, root, tmp_path, torch.get_num_threads()) for _ in range(2)]:
+            each.result()
     rows = read_rows(tmp_path / "rows.jsonl")
     assert len(rows) == len(whole)
     _assert_same(rows, whole)
