@@ -18,6 +18,7 @@ from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import (
     ANKLE,
     BODY,
+    CLEAR,
     ELBOW,
     FAINT,
     HANDS,
@@ -52,7 +53,6 @@ _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is
 _LEAP = 0.75  # the same for its place, in its radii
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
-_CLEAR = 0.7  # least confidence of a limb that persists
 _CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
 _LEGS = 0.3  # least share of legs in a pair of legs
@@ -288,7 +288,7 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
     for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
         seen = keypoints[joint, 2]
-        keypoints[joint, 2] = max(seen, _CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
+        keypoints[joint, 2] = max(seen, CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
     return replace(person, keypoints=keypoints)
 
 

@@ -22,6 +22,8 @@ FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15,
 """Chains of the landmarks of a hand, from its base to each fingertip."""
 VISIBLE = 0.5
 """The confidence from which a keypoint counts as seen."""
+CLEAR = 0.7
+"""The least confidence of a limb that other evidence bears out."""
 SHAPED = 0.9
 """The confidence from which fingers are drawn as they are. Towards `VISIBLE`, they close into a plain hand."""
 FAINT = 0.375

@@ -12,6 +12,7 @@ from ... import imaging
 from ..._core.types import Float32Array
 from ...scene.keypoints import (
     BODY,
+    CLEAR,
     COVERED,
     ELBOW,
     FAINT,
@@ -31,7 +32,6 @@ from .voters import Voter
 _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
-_CLEAR = 0.7  # its confidence then
 _WIDTH = 0.36  # of a limb, in upper arms
 # The joints that move together. The second of each is the one that matters most.
 _TRUNK = np.array([SHOULDER, SHOULDER + 1, HIP, HIP + 1])
@@ -54,7 +54,7 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
         if joints[1] in (WRIST, WRIST + 1) and own[HANDS[joints[1] % 2].start, 2] < VISIBLE:
             # An arm that the network makes up is somewhere else each time.
             share = np.average((seen[:, 1] >= VISIBLE) & (apart[best] < 2), weights=np.exp(logs))
-            limits = min(seen[0, 1], FAINT), max(seen[0, 1], _CLEAR)
+            limits = min(seen[0, 1], FAINT), max(seen[0, 1], CLEAR)
             keypoints[joints[1], 2] = np.interp(share, _SUPPORT, limits)
     for joints in _LIMBS:
         line = np.r_[joints[0] - 2, joints]
