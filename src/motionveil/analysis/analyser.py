@@ -24,6 +24,7 @@ from .exposure import brightened, gain_of
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
+from .isolation import with_second_look
 from .keyframes import (
     Change,
     Frame,
@@ -86,7 +87,16 @@ class Analyser:
 
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
-        stretches = stretches_of(frames_of(clips, self.tuning), self.tuning)
+        frames, copies = fork(frames_of(clips, self.tuning))
+        for keyframe in self._at_first_look(frames):
+            frame = next(each for each in copies if each.index == keyframe.index)
+            if self.people is None or self.landmarks is None or not keyframe.detections:
+                yield keyframe
+            else:
+                yield with_second_look(keyframe, self.people.classifier.probe, Finder.of(frame.bright, self.landmarks))
+
+    def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
+        stretches = stretches_of(frames, self.tuning)
         if self.people is None:
             return self._tracked(stretches, Tracker(self.tuning))
         own, copies = fork(stretches)
@@ -101,7 +111,7 @@ class Analyser:
 
     def _live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
-        tracked = separated(self.keyframes(clips), tuning)
+        tracked = separated(self._at_first_look(frames_of(clips, tuning)), tuning)
         windows, firsts = fork(_with_future(summarise(tracked, summaries, tuning), tuning.look_ahead))
         for window, keyframe in zip(windows, carried((each[0] for each in firsts), summaries, tuning), strict=True):
             *_, keyframe = carried(reversed([keyframe, *window[1:]]), summaries, tuning, backwards=True)

@@ -93,10 +93,15 @@ def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
     return _decided(_weighed(keyframes, _for_head, tuning), _with_lasting_head, tuning)
 
 
-def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
-    """Yield keyframes in which no limb or head vanishes or twitches for an instant. It follows smoothing."""
+def bridged(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield keyframes without short gaps in joints and heads. It follows smoothing."""
     for _ in range(2):  # bridging a long gap can leave a short one, where a mask is poor
         keyframes = _decided(_weighed(keyframes, None, tuning), _bridged, tuning)
+    return iter(keyframes)
+
+
+def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield bridged keyframes in which no limb or face vanishes, and no head twitches, for an instant."""
     return _decided(_weighed(keyframes, None, tuning), _unblinking, tuning)
 
 
@@ -303,7 +308,7 @@ def _with_final_limbs(track: Sequence[_Witness], index: int, cost: float) -> Det
 
 
 def _with_bridged_arms(person: Detection, track: Sequence[_Witness], index: int, cost: float) -> Detection:
-    """An arm that DINOv2 has rejected for a moment is between its places before and after."""
+    """An arm that is doubted for a moment is between its places before and after."""
     if person.doubted is None or not person.has_joints:
         return person
     keypoints, points = np.array(person.keypoints), _with_same_sides(track, index)

@@ -28,12 +28,12 @@ from ..scene.scene import (
     whole,
 )
 from .bodies import GROWTH
-from .confirmation import with_confirmed_limbs
 from .context import with_context
 from .enclosure import without_enclosed
 from .fingers import with_lasting_fingers
 from .following import followed
-from .persistence import persistent, unblinking, with_lasting_limbs
+from .limbs import with_checked_limbs
+from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .tuning import CERTAIN, INSTANT, Tuning
 from .turns import turned
@@ -76,7 +76,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
-    keyframes = unblinking(map(with_confirmed_limbs, keyframes), tuning)
+    keyframes = unblinking(map(with_checked_limbs, bridged(keyframes, tuning)), tuning)
     windows = with_context(_with_jumps(with_lasting_limbs(voted(keyframes), tuning)), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
     return without_enclosed(keyframes)

@@ -22,7 +22,7 @@ from .plausibility import has_face, with_outstanding_head
 from .squares import square_of_body, square_of_bust, square_of_forearm
 
 _MOST = 12  # people in a frame who are judged, the largest first
-_CROP, _RADIUS, _REACH = 196, 3.5, 14  # in pixels: the side of a crop, and the least head and upper arm that get one
+CROP, _RADIUS, _REACH = 196, 3.5, 14  # in pixels: the side of a crop, and the least head and upper arm that get one
 _SEEN, _SURE = 1.0, 3.5  # logits of a head from which its turn counts, and from which it needs no landmarks
 _PRIOR = -0.9  # the logit of being turned away, for a crop that tells nothing
 _DOUBT = -2.8, -1.0  # logits between which a forearm comes to be believed
@@ -39,7 +39,7 @@ def verified(
     """The detections of a frame after a look at heads and forearms. probe: see `PersonClassifier.probe`."""
 
     def look(name: Probe, square: Square) -> list[float]:
-        return probe(name, finder.crop(square, _CROP))
+        return probe(name, finder.crop(square, CROP))
 
     people, changed = [each for each in found if each.label == PERSON], dict[Detection, Detection]()
     for person in sorted(people, key=lambda each: -each.cells.size)[:_MOST]:

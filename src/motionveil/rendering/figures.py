@@ -54,7 +54,7 @@ from .layers import (
     with_shadows,
 )
 from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded
-from .trousers import add_trousers, part_legs
+from .trousers import add_seam, add_trousers, part_legs
 from .tubes import Ball, outline, solid
 
 # Colours are muted, as networks take bright figures for toys.
@@ -154,8 +154,10 @@ def layers_of(
         layers.append(skull := heads.layer(head, scale))
     for side in (each for each in sides if each.opacity):
         layers.append(behind(_sleeve(side, reach, skull, outfit.top, cloth, scale), body, side.hidden))
-    for side in sorted(sides, key=lambda each: each.hand is not None):  # nothing hides fingers that were seen
-        if side.opacity:
+        if side.hand is None:
+            layers.append(behind(_hand(side, reach, scale), body, side.hidden))
+    for side in sides:  # nothing hides fingers that were seen
+        if side.hand is not None and side.opacity:
             layers.append(behind(_hand(side, reach, scale), body, side.hidden))
         elif side.hand is not None:
             layer = solid([forearm := guessed_forearm(side.hand, person), *tubes_of(side.hand)], SKIN, scale, (48, 192))
@@ -407,6 +409,8 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
             strokes.append(pose.stroke(foot * (side.seen > 2), (0.2, 0.2), _SHOES))
     strokes += (pose.stroke(each.sleeve_ends, (0.2, 0.2), outfit.top) for each in pose.sides if each.sleeve > 0.1)
     window.paint(colours, strokes)
+    if all(side.seen > 2 for side in pose.sides):
+        add_seam(colours, [side.leg[:3] for side in pose.sides], pose.reach, window)
 
 
 def _without_holes(shape: UInt8Array, least: float) -> UInt8Array:

@@ -1,13 +1,16 @@
-"""Trousers for those whose legs the pose network has not seen. All that is known of them is a silhouette."""
+"""Trousers with two legs, above all for those of whom only a silhouette is known."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
 from .._core.types import UInt8Array
+from ..imaging import distance_transform
 from .cloth import Waist
-from .layers import Colour, Window, blurred, direction
+from .layers import Colour, Stroke, Window, blurred, direction
 
 _BOTH = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
 # Lengths are relative to the root of the area of a silhouette. Limits come in pairs, so that nothing appears at once.
@@ -17,6 +20,8 @@ _BUILD = 0.42  # that root relative to the height of a whole person
 _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
 _SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
+_FOOT, _SLANT = 0.3, 1.05  # height of the lower end, and the factor by which an upright leg is wider than it is thick
+_APART = 0.15, 0.35  # upper arms between two legs, from which they come to be side by side
 _SHADOW = 0.45  # darkness between the legs
 
 
@@ -62,10 +67,22 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
     opening = 0.5 * (depths - _CROTCH) * certainty
     gaps = np.minimum(half - np.interp(depths, (_CROTCH, _KNEE), _WIDTHS), opening) * is_inside.max(1)[:, None]
     widths = np.maximum(half - np.maximum.accumulate(gaps), _SLIMMEST)
+    # A thigh that slants is wider along a row than it is thick. Below the feet, the outline must not count.
+    outline = (inwards >= 0) & is_inside.any(1)[:, None] | (rows > np.nonzero(is_inside)[0].max() - _FOOT * size)
+    inwards = np.minimum(inwards, _SLANT * distance_transform(outline) / size)
     cv2.min(shape, cv2.convertScaleAbs((0.5 + (widths - inwards) * size / 1.5).clip(0, 1), alpha=255), shape)
     seam = np.exp(-(((inwards - np.minimum(widths, half)) / 0.035) ** 2)) * (20 * opening).clip(0, 1)
     light = 1 - _SHADOW * certainty * seam * np.interp(half, (0.1, 0.15), (0, 1))
     colours[:] = colours * light[..., None]
+
+
+def add_seam(colours: UInt8Array, legs: Sequence[Sequence[complex]], reach: float, window: Window) -> None:
+    """Shade a picture (h, w, 3) between two legs (hip, knee, ankle) that are side by side, or they look like one."""
+    (hips, knees, ankles), across = np.mean(legs, 0), np.subtract(*legs).mean()
+    shade = 255 * float(np.interp(abs((across / direction(ankles - hips)).imag) / reach, _APART, (0, 1)))
+    seam = window.mask([Stroke([0.65 * hips + 0.35 * knees, knees, ankles], [0.045 * reach] * 3, shade)])
+    light = cv2.convertScaleAbs(blurred(seam, 0.05 * reach * window.scale), None, -1.5 * _SHADOW, 255)
+    cv2.multiply(colours, cv2.merge([light] * 3), colours, 1 / 255)
 
 
 def _size(shape: UInt8Array) -> float:

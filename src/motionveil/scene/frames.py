@@ -124,6 +124,8 @@ class Subject:
         """The values of a `Head`; None unless the nearer keyframe has one."""
         heads = [np.zeros(len(Head._fields), np.float32) if view.head is None else view.head for view in self.views]
         head, share = self._interpolated(np.stack(heads)[:, None], ())
+        if min(Head(*each).eyes for each in heads) < 0:  # halfway to having no face, eyes would blink
+            head[0, -2] = next(each[-2] for each in heads if each.any())
         return head[0] if share[0] >= 0.5 else None
 
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:

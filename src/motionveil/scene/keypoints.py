@@ -18,6 +18,8 @@ KEYPOINTS = (
 SHOULDER, ELBOW, WRIST, PINKY, INDEX, THUMB, HIP, KNEE, ANKLE, HEEL, TOE = range(0, 22, 2)
 """The indices on the left; add 1 for the right."""
 BODY, HANDS = slice(0, 22), (slice(22, 43), slice(43, 64))
+LIMBS = tuple([*range(start + side, stop, 2)] for start, stop in ((ELBOW, HIP), (KNEE, BODY.stop)) for side in (0, 1))
+"""The joints of each arm from its elbow on, and of each leg from its knee on."""
 FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15, 16), (0, 17, 18, 19, 20))
 """Chains of the landmarks of a hand, from its base to each fingertip."""
 VISIBLE = 0.5

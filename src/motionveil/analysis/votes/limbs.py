@@ -19,6 +19,7 @@ from ...scene.keypoints import (
     HANDS,
     HIP,
     KNEE,
+    LIMBS,
     SHOULDER,
     VISIBLE,
     WRIST,
@@ -33,9 +34,7 @@ _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
 _WIDTH = 0.36  # of a limb, in upper arms
-# The joints that move together. The second of each is the one that matters most.
-_TRUNK = np.array([SHOULDER, SHOULDER + 1, HIP, HIP + 1])
-_LIMBS = [np.arange(start + side, stop, 2) for start, stop in ((ELBOW, HIP), (KNEE, BODY.stop)) for side in (0, 1)]
+_TRUNK = [SHOULDER, SHOULDER + 1, HIP, HIP + 1]
 
 
 def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int, int]) -> Detection:
@@ -44,7 +43,7 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
     keypoints, reach = own.copy(), reach_of(own)
     votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
     distances = imaging.distance_transform(~person.silhouette).clip(max=9_999)
-    for joints in (_TRUNK, *_LIMBS):
+    for joints in (_TRUNK, *LIMBS):
         points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
         logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)
         apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
@@ -56,7 +55,7 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
             share = np.average((seen[:, 1] >= VISIBLE) & (apart[best] < 2), weights=np.exp(logs))
             limits = min(seen[0, 1], FAINT), max(seen[0, 1], CLEAR)
             keypoints[joints[1], 2] = np.interp(share, _SUPPORT, limits)
-    for joints in _LIMBS:
+    for joints in LIMBS:
         line = np.r_[joints[0] - 2, joints]
         has_moved = abs(keypoints - own)[line, :2].max() > _WIDTH / 4 * reach
         if own[joints[1], 2] >= COVERED and (has_moved or keypoints[joints[1], 2] < own[joints[1], 2]):

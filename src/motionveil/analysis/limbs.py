@@ -1,0 +1,147 @@
+"""Checks arms and legs against the silhouette. The confidence of the pose network says little about them.
+
+A limb is real if it explains a piece of the silhouette that nothing else does. It is made up if it is crumpled,
+or lies where nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from .. import imaging
+from .._core.types import BODY_PARTS, Float32Array, Mask
+from ..scene.keypoints import ANKLE, BODY, CLEAR, ELBOW, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, reach_of
+from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection
+from .bodies import TRUNK
+from .plausibility import share_beyond_bones, with_covered
+
+_LEG = 1 + BODY_PARTS.index("leg")
+_ARMS, _LEGS = (np.add(each, [[0], [1]]) for each in ((SHOULDER, ELBOW, WRIST), (HIP, KNEE, ANKLE)))
+_REACH = 6  # least length of an upper arm, in cells
+_FLESH = 0.7, 0.5  # widths of what the outline of a trunk explains, and of what a limb does
+_FOREARM, _THIGH, _SHIN = 0.45, 1.0, 0.85  # least lengths for a confirmation; a shorter bone fits anywhere
+_ON_ARM, _ON_LEG = 0.6, 0.8  # least shares of bones that lie on their piece
+_BEYOND = 0.12  # largest share of the legs that is far from all bones; with more, both may lie on one leg
+_SHORT, _FOLDED = 1.05, 0.85  # length of a crumpled arm, at most, and the share of that from its shoulder to its wrist
+_STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
+_ROOM = 0.15  # around a forearm, within which somebody must be
+_SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
+
+
+def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
+    """Confirm, move or doubt the limbs of everybody who is large enough."""
+
+    def checked(person: Detection) -> Detection:
+        if not person.has_joints or reach_of(np.array(person.keypoints)) < _REACH:
+            return person
+        person = _without_made_up_arms(_without_stunted_leg(person, keyframe.grid), keyframe)
+        for leg in _LEGS:
+            person = _with_leg_in_place(person, leg, keyframe)
+        return _with_confirmed(person, keyframe.grid)
+
+    return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+
+
+def _without_stunted_leg(person: Detection, grid: tuple[int, int]) -> Detection:
+    """A leg that the network has crumpled is mostly hidden behind the other. Its foot would grow out of the hip."""
+    keypoints = np.array(person.keypoints)
+    short, long = sorted(_LEGS, key=lambda each: _length(keypoints, each))
+    if keypoints[long[2], 2] < VISIBLE or _length(keypoints, short) >= _STUNTED * _length(keypoints, long):
+        return person
+    keypoints[short[1] : BODY.stop : 2] = keypoints[long[1] : BODY.stop : 2]
+    return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
+
+
+def _with_leg_in_place(person: Detection, leg: np.ndarray, keyframe: Keyframe) -> Detection:
+    """Turn a leg that lies on nobody onto a free one nearby in the silhouette, or the figure would have three."""
+    reach = reach_of(keypoints := np.array(person.keypoints))
+    if keypoints[leg[2], 2] < VISIBLE or not _is_on_nobody(keypoints[leg[1:]], keyframe, 0):
+        return person
+    (hip, knee, ankle), turns = keypoints[leg, :2] @ (1, 1j), np.exp(1j * np.linspace(-_SWING, _SWING, 13))
+    knees = np.repeat(hip + (knee - hip) * turns, len(turns))
+    ankles = knees + np.tile((ankle - knee) * turns, len(turns))
+    free = np.pad(_unexplained(person, keypoints, leg) & (person.cells == _LEG), 1)
+    depths = (imaging.distance_transform(free)[1:-1, 1:-1] / (_CALF * reach)).clip(max=1)
+    fits = _values_at(np.linspace(knees, ankles, 10), depths, person).mean(0)
+    best = np.argmax(fits - 0.05 * (abs(knees - knee) + abs(ankles - ankle)) / reach)
+    if fits[best] < _ON_LEG:
+        return person
+    shifts = np.array([knees[best] - knee, *[ankles[best] - ankle] * 3])
+    keypoints[leg[1] : BODY.stop : 2, :2] += np.column_stack([shifts.real, shifts.imag])
+    return replace(with_covered(person, person.keypoints, None, keyframe.grid), keypoints=keypoints)
+
+
+def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:
+    """Arms with fingers need no proof."""
+    keypoints = np.array(person.keypoints)
+    room = round(_ROOM * reach_of(keypoints))
+    for arm in (each for each, hand in zip(_ARMS, HANDS, strict=True) if keypoints[hand.start, 2] < VISIBLE):
+        if _is_crumpled(keypoints, arm) or _is_on_nobody(keypoints[arm[1:]], keyframe, room):
+            keypoints[arm[2], 2] = min(keypoints[arm[2], 2], FAINT)
+    return person.drawn_with(keypoints)
+
+
+def _is_crumpled(keypoints: Float32Array, arm: np.ndarray) -> bool:
+    """Whether an arm is short and bent. Only a straight one can point at the camera with both its bones."""
+    return _length(keypoints, arm[::2]) / _FOLDED < _length(keypoints, arm) < _SHORT
+
+
+def _is_on_nobody(bone: Float32Array, keyframe: Keyframe, room: int) -> bool:
+    """Whether most of a bone (2, 4) is more than so many cells from everybody. Neighbours often get one's limbs."""
+    cells = ((round(each.real), round(each.imag)) for each in _along(bone, keyframe.grid)[::-2])
+    boxes = ((x - room, y - room, x + room + 1, y + room + 1) for x, y in cells)
+    near = (
+        (each.silhouette_in(box).any() for each in keyframe.detections if intersection(each.box, box)) for box in boxes
+    )
+    is_near = [*map(any, near)]
+    return 2 * sum(is_near) < len(is_near)
+
+
+def _with_confirmed(person: Detection, grid: tuple[int, int]) -> Detection:
+    keypoints = np.array(person.keypoints)
+
+    def share_on(mask: Mask, bone: np.ndarray, least: float) -> float:
+        is_on = _values_at(_along(keypoints[bone], grid), mask, person)
+        return float(is_on.mean()) if len(is_on) and _length(keypoints, bone) >= least else 0.0
+
+    legs, is_leg = [each for each in _LEGS if keypoints[each[1:], 2].min() < CLEAR], person.cells == _LEG
+    for leg in legs if legs and share_beyond_bones(person, [_LEG]) < _BEYOND else ():
+        if min(share_on(person.silhouette, leg[:2], _THIGH), share_on(is_leg, leg[1:], _SHIN)) >= _ON_LEG:
+            keypoints[leg[1:], 2] = keypoints[leg[1:], 2].clip(CLEAR)
+    arms = (each for each in _ARMS if keypoints[each[2], 2] < CLEAR and not _is_crumpled(keypoints, each))
+    for arm in sorted(arms, key=lambda each: -keypoints[each[2], 2]):  # of two on one piece, the likelier gets it
+        if share_on(_unexplained(person, keypoints, arm), arm[1:], _FOREARM) >= _ON_ARM:
+            keypoints[arm[1:], 2] = keypoints[arm[1:], 2].clip(CLEAR)
+    return replace(person, keypoints=keypoints)
+
+
+def _unexplained(person: Detection, keypoints: Float32Array, limb: np.ndarray) -> Mask:
+    """The silhouette (h, w) without head and trunk, and without the limbs that are seen, apart from one."""
+    points, reach = np.rint(keypoints[:, :2] - person.box[:2]).astype(np.int32), min(reach_of(keypoints), 9_999)
+    rest = (person.silhouette & ~has_values(person.cells, HEAD)).view(np.uint8)
+    others = [points[each] for each in (*_ARMS, *_LEGS) if each[2] != limb[2] and keypoints[each[2], 2] >= VISIBLE]
+    cv2.fillConvexPoly(rest, trunk := cv2.convexHull(points[TRUNK]), 0)
+    cv2.polylines(rest, [trunk], True, 0, round(_FLESH[0] * reach))
+    cv2.polylines(rest, others, False, 0, round(_FLESH[1] * reach))
+    return rest.view(bool)
+
+
+def _length(keypoints: Float32Array, joints: np.ndarray) -> float:
+    return float(np.linalg.norm(np.diff(keypoints[joints, :2], axis=0), axis=1).sum()) / reach_of(keypoints)
+
+
+def _along(bone: Float32Array, grid: tuple[int, int]) -> np.ndarray:
+    """Up to ten points x + iy of a bone (2, 4) that are in the frame; none if hardly any of it is."""
+    points = np.linspace(bone[0, :2], bone[1, :2], 10)
+    is_inside = ((points >= 0) & (points + 1 < grid[::-1])).all(1)
+    return np.asarray(points[is_inside & (is_inside.sum() >= 3)] @ (1, 1j))
+
+
+def _values_at(points: np.ndarray, values: np.ndarray, person: Detection) -> np.ndarray:
+    """The values of a map (h, w) of somebody's box at points x + iy; 0 outside it."""
+    cells, (height, width) = np.rint(points - complex(*person.box[:2])), values.shape
+    rows, columns = cells.imag.clip(-1, height).astype(int), cells.real.clip(-1, width).astype(int)
+    return np.asarray(np.pad(values, (0, 1))[rows, columns])
