@@ -1,7 +1,7 @@
 """Checks arms and legs against the silhouette. The confidence of the pose network says little about them.
 
-A limb is real if it explains a piece of the silhouette that nothing else does. It is made up if it is crumpled,
-or lies where nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered.
+A limb is real if it explains a piece of the silhouette that nothing else does. It is made up if it lies where
+nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered.
 """
 
 from __future__ import annotations
@@ -25,7 +25,6 @@ _FLESH = 0.7, 0.5  # widths of what the outline of a trunk explains, and of what
 _FOREARM, _THIGH, _SHIN = 0.45, 1.0, 0.85  # least lengths for a confirmation; a shorter bone fits anywhere
 _ON_ARM, _ON_LEG = 0.6, 0.8  # least shares of bones that lie on their piece
 _BEYOND = 0.12  # largest share of the legs that is far from all bones; with more, both may lie on one leg
-_SHORT, _FOLDED = 1.05, 0.85  # length of a crumpled arm, at most, and the share of that from its shoulder to its wrist
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
 _ROOM = 0.15  # around a forearm, within which somebody must be
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
@@ -79,14 +78,9 @@ def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:
     keypoints = np.array(person.keypoints)
     room = round(_ROOM * reach_of(keypoints))
     for arm in (each for each, hand in zip(_ARMS, HANDS, strict=True) if keypoints[hand.start, 2] < VISIBLE):
-        if _is_crumpled(keypoints, arm) or _is_on_nobody(keypoints[arm[1:]], keyframe, room):
+        if _is_on_nobody(keypoints[arm[1:]], keyframe, room):
             keypoints[arm[2], 2] = min(keypoints[arm[2], 2], FAINT)
     return person.drawn_with(keypoints)
-
-
-def _is_crumpled(keypoints: Float32Array, arm: np.ndarray) -> bool:
-    """Whether an arm is short and bent. Only a straight one can point at the camera with both its bones."""
-    return _length(keypoints, arm[::2]) / _FOLDED < _length(keypoints, arm) < _SHORT
 
 
 def _is_on_nobody(bone: Float32Array, keyframe: Keyframe, room: int) -> bool:
@@ -111,7 +105,7 @@ def _with_confirmed(person: Detection, grid: tuple[int, int]) -> Detection:
     for leg in legs if legs and share_beyond_bones(person, [_LEG]) < _BEYOND else ():
         if min(share_on(person.silhouette, leg[:2], _THIGH), share_on(is_leg, leg[1:], _SHIN)) >= _ON_LEG:
             keypoints[leg[1:], 2] = keypoints[leg[1:], 2].clip(CLEAR)
-    arms = (each for each in _ARMS if keypoints[each[2], 2] < CLEAR and not _is_crumpled(keypoints, each))
+    arms = (each for each in _ARMS if keypoints[each[2], 2] < CLEAR)
     for arm in sorted(arms, key=lambda each: -keypoints[each[2], 2]):  # of two on one piece, the likelier gets it
         if share_on(_unexplained(person, keypoints, arm), arm[1:], _FOREARM) >= _ON_ARM:
             keypoints[arm[1:], 2] = keypoints[arm[1:], 2].clip(CLEAR)
