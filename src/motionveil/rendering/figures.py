@@ -53,7 +53,7 @@ from .layers import (
     slopes,
     with_shadows,
 )
-from .outlines import fitted_to_head, in_one_piece, missed_limbs, rounded
+from .outlines import add_trunk, fitted_to_head, in_one_piece, missed_limbs, rounded
 from .trousers import add_seam, add_trousers, part_legs
 from .tubes import Ball, outline, solid
 
@@ -130,6 +130,13 @@ class _Pose(NamedTuple):
     def spine(self) -> tuple[complex, complex]:
         """The middle of the shoulders, and that of the hips."""
         return sum(each.arm[0] for each in self.sides) / 2, sum(each.leg[0] for each in self.sides) / 2
+
+    @property
+    def missing_parts(self) -> list[int]:
+        """The limbs of which joints show fewer than two. Nobody has a third."""
+        one, two = self.sides
+        lacks_leg = min(one.seen, two.seen) < 3 or abs(one.leg[2] - two.leg[2]) < _LEG_ROOM[1] * self.reach
+        return [_HAND, _ARM] * int(min(one.opacity, two.opacity) <= 0.5) + [_LEG] * lacks_leg
 
     def stroke(self, points: Sequence[complex], radii: Sequence[float], value: Colour | float = 255) -> Stroke:
         """A stroke whose radii are given in lengths of an upper arm."""
@@ -262,7 +269,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
         if head is not None:  # the parts take a dark shoulder for a leg
             window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [_CHEST * head.radius] * 2, outfit.top)])
     if pose.sides:
-        shape = _fitted(shape, pose, window)
+        shape = _fitted(shape, part(pose.missing_parts), pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
@@ -274,6 +281,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
         shape = cv2.subtract(shape, cv2.min(_around_fingers(pose.hands, shape, window), skin))
     elif head is not None:
         arms = cv2.convertScaleAbs((4 * cloth.arms(window) - 1).clip(0, 1), alpha=255)
+        add_trunk(shape, head, cloth.waist.share, window)
         shape = fitted_to_head(shape, head, window.paint(arms | part([_LEG]), _towards(pose.hands, head, 255)), window)
     if pose.head is None and not pose.hands:
         hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
@@ -351,8 +359,11 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
     return above
 
 
-def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
-    """A silhouette that follows its bones: without bags, hair and forearms, and with a whole trunk and whole limbs."""
+def _fitted(shape: UInt8Array, missing: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+    """A silhouette that follows its bones: without bags, hair and forearms, and with a whole trunk and whole limbs.
+
+    missing: the mask of `_Pose.missing_parts`.
+    """
     (neck, hips), stroke, reach = pose.spine, pose.stroke, pose.reach * window.scale
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
     room = [stroke(side.sleeve_ends, (0.23, 0.2) if side.opacity else (0.28, 0.26)) for side in pose.sides]
@@ -362,7 +373,7 @@ def _fitted(shape: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
     trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm, (0.2, 0.35, 0.35, 0.45)) for arm in arms)
     envelope = window.paint(trunk.copy(), room)
     rest = (shape > 127) & ((envelope | forearms) < 128)
-    loose = missed_limbs(shape, rest, envelope, reach)
+    loose = missed_limbs(missing, rest, envelope, reach)
     # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
     core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, 0.75)))
     body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)

@@ -19,11 +19,12 @@ _DEPTHS = 3.4, 7.0, 14.0  # of the chest, the hips and the ankles of somebody wh
 _SLIMMEST, _WIDEST = (1.7, 1.5, 0.9), (2.6, 2.6, 7.0)  # half their width there
 _REACH, _ROUNDING = 2.6, 0.4  # the length of an upper arm, and the blur of an outline without joints
 _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
+_TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the middle of a body from which it must have one
 _SLACK = 14.0  # by which somebody who lies or bends may be wider
 _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they cease to count as hidden
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
-# root of its area, and its share of the silhouette.
-_FAR, _SLENDER, _LARGE = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32)
+# root of its area, and the share of it that may be a limb.
+_FAR, _SLENDER, _LIMB = (0.45, 0.7), (0.9, 1.2), (0.4, 0.7)
 
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
@@ -71,6 +72,19 @@ def _with_hidden(person: Silhouette, box: Box, more: UInt8Array, nearer: Sequenc
     return person._replace(box=box, shares=np.maximum(shares, is_new), parts=np.where(is_new, more, parts))
 
 
+def add_trunk(shape: UInt8Array, head: Head, legs: float, window: Window) -> None:
+    """Paint the slimmest trunk into the mask (h, w) of somebody who stands. legs: their share in it.
+
+    In a hug, the trunk goes to the other person, and the head would float above the legs.
+    """
+    centre, body = complex(head.x, head.y), cv2.moments(shape)
+    down = window.origin + complex(body["m10"], body["m01"]) / (body["m00"] or 1) / window.scale - centre
+    evidence = (direction(down).imag, _UPRIGHT), (abs(down) / head.radius, _BELOW), (legs, (0.15, 0.3))
+    if certainty := float(np.prod([np.interp(*each, (0, 1)) for each in evidence])):
+        spine = [centre + head.radius * each * direction(down) for each in (1.2 + _TRUNK, _BELOW[1])]
+        window.paint(shape, [Stroke(spine, [_TRUNK * head.radius * certainty] * 2)])
+
+
 def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Window) -> UInt8Array:
     """A mask (h, w) of a body without joints, rounded, and no wider than its head allows. limbs: a mask that stays."""
     centre, radius = complex(head.x, head.y), head.radius
@@ -114,17 +128,19 @@ def in_one_piece(shape: UInt8Array, size: float, sigma: float) -> UInt8Array:
     return np.asarray(cv2.max(shape, blurred(Window(0, 1, (len(shape), shape.shape[1])).mask(strokes), sigma)))
 
 
-def missed_limbs(shape: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float) -> UInt8Array:
-    """The pieces of the rest (h, w) of a shape that reach far, and are slender or large. Bags and hair do not.
+def missed_limbs(limbs: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float) -> UInt8Array:
+    """The pieces of the rest (h, w) of a shape that reach far, and are slender. Bags and hair do not.
 
     envelope: the mask of the body that landmarks explain. reach: the length of an upper arm, in pixels.
+    limbs: the mask of what may be such a limb.
     """
-    pieces, distances, area = components(rest), distance_transform(envelope < 128), 1 + cv2.countNonZero(shape)
+    pieces, distances = components(rest), distance_transform(envelope < 128)
     sizes = np.bincount(pieces.ravel()).clip(1)
     farthest, nearest = np.zeros(len(sizes)), np.full(len(sizes), np.inf)
     np.maximum.at(farthest, pieces[rest], distances[rest])
     np.minimum.at(nearest, pieces[rest], distances[rest])
     # A threshold would make pieces come and go, so they grow.
-    shares = np.maximum(np.interp(farthest / sizes**0.5, _SLENDER, (0, 1)), np.interp(sizes / area, _LARGE, (0, 1)))
+    shares = np.interp(farthest / sizes**0.5, _SLENDER, (0, 1))
+    shares *= np.interp(np.bincount(pieces.ravel(), limbs.ravel()) / 255 / sizes, _LIMB, (0, 1))
     lengths = farthest * shares * np.interp(farthest / reach, _FAR, (0, 1)) * (nearest < 0.2 * reach)
     return dilate(rest & (distances <= lengths[pieces]), 1) * np.uint8(255)

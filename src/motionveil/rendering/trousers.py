@@ -20,7 +20,7 @@ _BUILD = 0.42  # that root relative to the height of a whole person
 _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
 _SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
-_FOOT, _SLANT = 0.3, 1.05  # height of the lower end, and the factor by which an upright leg is wider than it is thick
+_FOOT, _SLANT = 0.38, 1.05  # height of the higher ankle, and the factor by which an upright leg is wider than it is thick
 _APART = 0.15, 0.35  # upper arms between two legs, from which they come to be side by side
 _SHADOW = 0.45  # darkness between the legs
 
@@ -62,13 +62,16 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
     rows, columns = np.arange(len(shape))[:, None], np.arange(shape.shape[1])
     depths = (rows - (waist.middle - window.origin).imag * window.scale) / size
     left, right = is_inside.argmax(1)[:, None], len(columns) - 1 - is_inside[:, ::-1].argmax(1)[:, None]
+    # Where one foot ends, or a sole is round, the sides close in. The legs must not curl around with them.
+    ankles = max(0, int(np.nonzero(is_inside)[0].max() - _FOOT * size))
+    left[ankles:], right[ankles:] = left[ankles], right[ankles]
     inwards, half = np.minimum(columns - left, right - columns) / size, (right - left) / 2 / size
     # The gap opens below the crotch, however wide the hips are.
     opening = 0.5 * (depths - _CROTCH) * certainty
     gaps = np.minimum(half - np.interp(depths, (_CROTCH, _KNEE), _WIDTHS), opening) * is_inside.max(1)[:, None]
     widths = np.maximum(half - np.maximum.accumulate(gaps), _SLIMMEST)
     # A thigh that slants is wider along a row than it is thick. Below the feet, the outline must not count.
-    outline = (inwards >= 0) & is_inside.any(1)[:, None] | (rows > np.nonzero(is_inside)[0].max() - _FOOT * size)
+    outline = (inwards >= 0) & is_inside.any(1)[:, None] | (rows > ankles)
     inwards = np.minimum(inwards, _SLANT * distance_transform(outline) / size)
     cv2.min(shape, cv2.convertScaleAbs((0.5 + (widths - inwards) * size / 1.5).clip(0, 1), alpha=255), shape)
     seam = np.exp(-(((inwards - np.minimum(widths, half)) / 0.035) ** 2)) * (20 * opening).clip(0, 1)
