@@ -38,7 +38,10 @@ class Estimator:
         rows, columns = np.mgrid[:256, :256]
         x, y = np.tensordot(square.matrix(256), [columns, rows, np.ones_like(rows)], 1)
         return Pose(
-            joints.astype(np.float32), self.confidence, (abs(x - 100) < 15) * (abs(y - 100) < 65) * np.float32(1)
+            joints.astype(np.float32),
+            self.confidence,
+            (abs(x - 100) < 15) * (abs(y - 100) < 65) * np.float32(1),
+            np.ones(33, np.float32),
         )
 
     def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:

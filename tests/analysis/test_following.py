@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.following import followed
-from motionveil.analysis.persistence import persistent, unblinking
+from motionveil.analysis.persistence import bridged, persistent, unblinking
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import SHOULDER, Head
@@ -71,4 +71,4 @@ def test_a_hand_that_waves_past_a_head_does_not_carry_it_off(is_live: bool) -> N
 def test_one_poor_mask_does_not_interrupt_bridged_joints() -> None:
     bare = replace(walker(), keypoints=None)
     people = [*[walker()] * 8, bare, bare, replace(bare, cells=bare.cells[:20]), bare, *[walker()] * 8]
-    assert all(each.detections[0].has_joints for each in unblinking(keyframes_of(people), Tuning()))
+    assert all(each.detections[0].has_joints for each in unblinking(bridged(keyframes_of(people), Tuning()), Tuning()))

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.persistence import holds, persistent, unblinking, with_lasting_limbs
+from motionveil.analysis.persistence import bridged, holds, persistent, unblinking, with_lasting_limbs
 from motionveil.analysis.plausibility import plausible
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
@@ -50,7 +50,7 @@ def walker(shift: float = 0, wrist: float = 1, left: int = 0) -> Detection:
 
 def decided(people: list[Detection]) -> list[Detection]:
     keyframes = persistent(plausible(keyframes_of(people)), Tuning())
-    return [each.detections[0] for each in unblinking(keyframes, Tuning())]
+    return [each.detections[0] for each in unblinking(bridged(keyframes, Tuning()), Tuning())]
 
 
 def test_states_are_those_of_the_best_sequence() -> None:
@@ -150,7 +150,7 @@ def test_shins_are_covered_only_if_legs_are_hidden(names: tuple[str, ...]) -> No
 
 
 def calmed(people: list[Detection]) -> list[Detection]:
-    return [each.detections[0] for each in unblinking(keyframes_of(people), Tuning())]
+    return [each.detections[0] for each in unblinking(bridged(keyframes_of(people), Tuning()), Tuning())]
 
 
 @pytest.mark.parametrize(
@@ -317,7 +317,7 @@ def test_a_head_does_not_tilt_for_an_instant(found: str, kept: str) -> None:
 def test_a_head_does_not_leap_for_an_instant_unless_its_body_does(body: int, y: float) -> None:
     people = [replace(walker(), head=standing().head)] * 21
     people[10] = replace(walker(), top=20 + body, head=standing(head_y=24).head)
-    assert np.array([*unblinking(keyframes_of(people), Tuning())][10].detections[0].head)[1] == y
+    assert np.array([*unblinking(bridged(keyframes_of(people), Tuning()), Tuning())][10].detections[0].head)[1] == y
 
 
 @pytest.mark.parametrize("growth", [0, 0.1])
@@ -325,7 +325,7 @@ def test_a_head_does_not_swell_for_a_moment_but_grows_with_an_approach(growth: f
     radii = 8 + growth * np.arange(41)
     heads = np.tile(np.array(standing().head), (41, 1))
     heads[:, 2] = radii + 4 * (abs(np.arange(41) - 20) < 2)
-    keyframes = unblinking(keyframes_of([replace(walker(), head=each) for each in heads]), Tuning())
+    keyframes = unblinking(bridged(keyframes_of([replace(walker(), head=each) for each in heads]), Tuning()), Tuning())
     assert np.allclose([np.array(each.detections[0].head)[2] for each in keyframes], radii, atol=0.5)
 
 
@@ -352,7 +352,7 @@ def test_a_leg_that_the_last_pass_drops_stays_covered() -> None:
 def test_a_head_does_not_leap_from_the_way_of_somebody_who_walks() -> None:
     heads = [np.array(Head(70 + 5 * n, 57 if n == 10 else 32, 10, 0, 1, 0, 0, -1), np.float32) for n in range(21)]
     people = [replace(walker(left=5 * n), head=each) for n, each in enumerate(heads)]
-    (now,) = [*unblinking(keyframes_of(people), Tuning())][10].detections
+    (now,) = [*unblinking(bridged(keyframes_of(people), Tuning()), Tuning())][10].detections
     assert np.allclose(np.array(now.head)[:2], (120, 32))
     assert now.within((120, 57, 121, 58)).item() in HEAD  # they may have ducked
 

@@ -16,7 +16,7 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.people import PeopleFinder
-from motionveil.analysis.persistence import unblinking
+from motionveil.analysis.persistence import bridged, unblinking
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.squares import square_of_bust, square_of_forearm
 from motionveil.analysis.tuning import Tuning
@@ -54,7 +54,7 @@ def judged(
         if other is not None and seen[0, -1].any():
             assert square.centre[0] == pytest.approx(GRID[1] - 1 - other[HIP : HIP + 2, 0].mean())
             joints[11:33] = other[BODY][:, [0, 1, 3, 2]] * (-1, 1, 1, 1) + (GRID[1] - 1, 0, 0, 0)
-        return Pose(joints, 1, joints)
+        return Pose(joints, 1, joints, joints)
 
     estimator: Any = SimpleNamespace(pose=pose)
     return verified([person], lambda name, _: bust if name == "bust" else [next(logits)], Finder.of(image, estimator))[
@@ -132,7 +132,9 @@ def test_an_arm_that_is_rejected_for_a_moment_stays_where_it_was() -> None:
     wrong = np.array(walker().keypoints)
     wrong[WRIST:HIP:2, :2] = 40, 55
     people = [walker()] * 3 + [judged(replace(walker(), keypoints=wrong), forearms=[-4, 3])] + [walker()] * 3
-    *_, (person,) = (each.detections for each in islice(unblinking(keyframes_of(people), Tuning()), 4))
+    *_, (person,) = (
+        each.detections for each in islice(unblinking(bridged(keyframes_of(people), Tuning()), Tuning()), 4)
+    )
     assert np.allclose(np.array(person.keypoints)[WRIST, :2], np.array(walker().keypoints)[WRIST, :2])
     assert np.array(person.keypoints)[WRIST, 2] >= VISIBLE
 

@@ -126,8 +126,15 @@ def test_beyond_the_bones_only_a_slender_piece_that_is_attached_is_drawn(
     piece: tuple[slice, ...], is_drawn: bool
 ) -> None:
     parts = np.zeros((160, 160), np.uint8)
-    parts[20:140, 25:75] = parts[piece] = 1 + BODY_PARTS.index("torso")
-    assert picture_of(parts, walker().keypoints)[80, 114].any() == is_drawn
+    parts[20:140, 25:75], parts[piece] = 1 + BODY_PARTS.index("torso"), 1 + BODY_PARTS.index("arm")
+    assert picture_of(parts, walker(wrist=0).keypoints)[80, 114].any() == is_drawn
+
+
+@pytest.mark.parametrize(("part", "wrist"), [("arm", 1), ("leg", 0), ("torso", 0)])
+def test_nobody_has_a_third_limb(part: str, wrist: float) -> None:
+    parts = np.zeros((160, 160), np.uint8)
+    parts[20:140, 25:75], parts[55:65, 75:125] = 1 + BODY_PARTS.index("torso"), 1 + BODY_PARTS.index(part)
+    assert not picture_of(parts, walker(wrist=wrist).keypoints)[80, 114].any()
 
 
 def test_a_trunk_has_no_bite_where_something_is_held_in_front_of_it() -> None:

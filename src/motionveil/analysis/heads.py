@@ -37,6 +37,11 @@ def with_head(person: Detection) -> Detection:
     return replace(person, head=np.array([*centre, radius, *down, 0, 0, depth, -1, 0], np.float32))
 
 
+def is_at_head(joints: Float32Array, cells: Float32Array) -> bool:
+    """Whether the ears among `Pose.joints` are near the cells (n, 2) of a head."""
+    return bool(len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells))
+
+
 def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     """A head from the joints (n, 3) of the pose network, and the number of its cells."""
     ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)

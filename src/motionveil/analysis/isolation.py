@@ -1,6 +1,6 @@
 """A second look at each body, with all that surrounds it faded out. Clutter and neighbours mislead the pose network.
 
-It follows tracking, and takes no cover away. Lengths are in upper arms.
+It follows tracking. What it moves stays covered, see `corrected`. Lengths are in upper arms.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from ..networks.probes import Probe
 from ..scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, LIMBS, VISIBLE, mirrored, reach_of, with_sides_of
 from ..scene.scene import HEAD, PERSON, Detection, Keyframe, whole
 from .bodies import TRUNK, Trace
-from .heads import FACE_JOINTS, head_of_pose
+from .heads import FACE_JOINTS, head_of_pose, is_at_head, with_head
 from .landmarks import Finder, body_of, with_more_hands, with_true_legs
-from .plausibility import with_covered
+from .plausibility import corrected, with_covered
 from .squares import body_squares, pieces_of, square_of_body, square_of_forearm
 from .verification import CROP, verified
 
@@ -72,30 +72,29 @@ def _outvoted(person: Detection, probe: _Probe, finder: Finder) -> Detection:
             continue
         is_distinct = first[bone[1], 2] >= VISIBLE and first[bone, 4].mean() >= _DISTINCT
         if is_distinct and distances(first, second := look(in_mirror=False))[bone].mean() < _SAME:
-            new = (first + second)[limb, :4] / 2
+            new = (first + second)[limb, :4] / np.float32(2)
             if not is_arm:
                 keypoints[limb] = new
             elif probe("forearm", finder.crop(square_of_forearm(new[0, :2], new[1, :2], reach), CROP))[0] > 0:
                 keypoints[limb], keypoints[limb, 2] = new, own[limb, 2]  # a hidden arm stays hidden
-    if np.array_equal(keypoints, own):
-        return person
-    doubted = person.doubted if np.array_equal(keypoints[:HIP], own[:HIP]) else own
-    return replace(with_covered(person, own, None, finder.grid), keypoints=keypoints, doubted=doubted)
+    return corrected(person, keypoints, finder.grid)
 
 
 def _with_joints(person: Detection, finder: Finder) -> Detection | None:
-    """Somebody with joints, if these are distinct and their spine lies on the silhouette."""
+    """Somebody with joints, if these are distinct, and fit the silhouette and the parts of a head."""
     cells = next(pieces_of(person, HEAD), np.zeros((0, 2), np.float32))
     pose = _isolated(person, body_squares(person, cells, finder.grid, None)[0], finder, in_mirror=True)
     pose = _isolated(person, square_of_body(body_of(pose.joints), _SIDE), finder, in_mirror=False)
     keypoints, peaks = np.hsplit(_keypoints_of(pose), [4])
     spine = np.linspace(keypoints[TRUNK[:2], :2].mean(0), keypoints[TRUNK[2:], :2].mean(0), 4).astype(int).tolist()
     is_distinct = peaks[np.r_[TRUNK, *(each[:2] for each in LIMBS)]].mean() >= _DISTINCT
-    if not (is_distinct and all(person.silhouette_in((x, y, x + 1, y + 1)) for x, y in spine)):
+    is_inside = all(person.silhouette_in((x, y, x + 1, y + 1)) for x, y in spine)
+    if not (is_distinct and is_inside and (is_at_head(pose.joints, cells) or not len(cells))):
         return None
     keypoints[BODY] = with_true_legs(keypoints[BODY], person, finder.grid)
     head = head_of_pose(pose.joints[:, :3], reach_of(keypoints), len(cells)) if person.head is None else person.head
-    found = replace(person, keypoints=keypoints, head=np.array(head, np.float32))
+    found = with_covered(person, None, with_head(person).head if person.head is None else None, finder.grid)
+    found = replace(found, keypoints=keypoints, head=np.array(head, np.float32))
     return with_more_hands(found, person.hands, finder.grid[1])
 
 

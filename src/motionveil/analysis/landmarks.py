@@ -33,7 +33,7 @@ from ..scene.keypoints import (
 )
 from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, Detection, cropped, grid_of, has_values, slices, united, whole
-from .heads import FACE_JOINTS, FACE_SIZE, head_of_face, head_of_pose, head_of_profile
+from .heads import FACE_JOINTS, FACE_SIZE, head_of_face, head_of_pose, head_of_profile, is_at_head
 from .squares import (
     angle_of,
     body_squares,
@@ -233,9 +233,8 @@ class Finder:
         has_body = len(cells) / area + of_hands < 0.6 and (len(cells) or has_trunk)
         if has_body and max(person.cells.shape) * self.scale >= _BODY_SIZE:
             for joints, refined, iou in self._poses(person, body_squares(person, cells, self.grid, face), others):
-                is_at_head = len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells)
                 body = body_of(joints)
-                agrees = (is_at_head and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1])
+                agrees = (is_at_head(joints, cells) and iou >= _AGREEING[0]) or (has_trunk and iou >= _AGREEING[1])
                 if agrees and _is_in_proportion(body, face, hands):
                     keypoints[BODY], person = with_true_legs(body, person, self.grid), refined
                     head = head_of_pose(joints[:, :3], reach_of(keypoints), len(cells))

@@ -1,7 +1,7 @@
 """Checks arms and legs against the silhouette. The confidence of the pose network says little about them.
 
 A limb is real if it explains a piece of the silhouette that nothing else does. It is made up if it lies where
-nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered.
+nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered, see `corrected`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.keypoints import ANKLE, BODY, CLEAR, ELBOW, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, reach_of
 from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection
 from .bodies import TRUNK
-from .plausibility import share_beyond_bones, with_covered
+from .plausibility import corrected, share_beyond_bones
 
 _LEG = 1 + BODY_PARTS.index("leg")
 _ARMS, _LEGS = (np.add(each, [[0], [1]]) for each in ((SHOULDER, ELBOW, WRIST), (HIP, KNEE, ANKLE)))
@@ -51,7 +51,7 @@ def _without_stunted_leg(person: Detection, grid: tuple[int, int]) -> Detection:
     if keypoints[long[2], 2] < VISIBLE or _length(keypoints, short) >= _STUNTED * _length(keypoints, long):
         return person
     keypoints[short[1] : BODY.stop : 2] = keypoints[long[1] : BODY.stop : 2]
-    return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
+    return corrected(person, keypoints, grid)
 
 
 def _with_leg_in_place(person: Detection, leg: np.ndarray, keyframe: Keyframe) -> Detection:
@@ -70,7 +70,7 @@ def _with_leg_in_place(person: Detection, leg: np.ndarray, keyframe: Keyframe) -
         return person
     shifts = np.array([knees[best] - knee, *[ankles[best] - ankle] * 3])
     keypoints[leg[1] : BODY.stop : 2, :2] += np.column_stack([shifts.real, shifts.imag])
-    return replace(with_covered(person, person.keypoints, None, keyframe.grid), keypoints=keypoints)
+    return corrected(person, keypoints, keyframe.grid)
 
 
 def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:
@@ -80,7 +80,7 @@ def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:
     for arm in (each for each, hand in zip(_ARMS, HANDS, strict=True) if keypoints[hand.start, 2] < VISIBLE):
         if _is_on_nobody(keypoints[arm[1:]], keyframe, room):
             keypoints[arm[2], 2] = min(keypoints[arm[2], 2], FAINT)
-    return person.drawn_with(keypoints)
+    return corrected(person, keypoints, keyframe.grid)
 
 
 def _is_on_nobody(bone: Float32Array, keyframe: Keyframe, room: int) -> bool:
@@ -95,6 +95,7 @@ def _is_on_nobody(bone: Float32Array, keyframe: Keyframe, room: int) -> bool:
 
 
 def _with_confirmed(person: Detection, grid: tuple[int, int]) -> Detection:
+    """The silhouette overrules earlier doubts, such as that about a foot at the edge of the frame."""
     keypoints = np.array(person.keypoints)
 
     def share_on(mask: Mask, bone: np.ndarray, least: float) -> float:

@@ -153,6 +153,15 @@ def with_covered(
     return replace(both, cells=np.where(is_head, np.uint8(HEAD[-1]), both.cells))
 
 
+def corrected(person: Detection, keypoints: Float32Array, grid: tuple[int, int]) -> Detection:
+    """Somebody with other keypoints (64, 4). Their first limbs stay covered as limbs, and any later ones as fringe."""
+    if np.array_equal(keypoints, np.array(person.keypoints)):
+        return person
+    if person.doubted is None:
+        return replace(person, keypoints=keypoints, doubted=person.keypoints)
+    return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
+
+
 def _neck_of(person: Detection) -> float:
     """The distance from a head to between its shoulders, in its radii; 0 unless both are known."""
     if person.keypoints is None or person.head is None or not person.has_joints:

@@ -23,8 +23,8 @@ _TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the midd
 _SLACK = 14.0  # by which somebody who lies or bends may be wider
 _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they cease to count as hidden
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
-# root of its area, and the share of it that may be a limb.
-_FAR, _SLENDER, _LIMB = (0.45, 0.7), (0.9, 1.2), (0.4, 0.7)
+# root of its area, its share of the silhouette, and the share of it that may be a limb.
+_FAR, _SLENDER, _LARGE, _LIMB = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32), (0.4, 0.7)
 
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
@@ -96,9 +96,10 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     slack = _SLACK * (1 - certainty) ** 2
     spine = [centre + radius * each * direction(down + 1j) for each in _DEPTHS]
     envelope = window.paint(limbs.copy(), [Stroke(spine, [radius * (each + slack) for each in _WIDEST])])
-    loose = missed_limbs(shape, (shape > 127) & (envelope < 128), envelope, _REACH * radius * window.scale)
+    rest, area = (shape > 127) & (envelope < 128), cv2.countNonZero(shape)
+    loose = missed_limbs(shape, rest, envelope, _REACH * radius * window.scale, area)
     # A head that is too large would melt arms and legs.
-    sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * cv2.countNonZero(shape) ** 0.5)
+    sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * area**0.5)
     return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
 
 
@@ -128,11 +129,11 @@ def in_one_piece(shape: UInt8Array, size: float, sigma: float) -> UInt8Array:
     return np.asarray(cv2.max(shape, blurred(Window(0, 1, (len(shape), shape.shape[1])).mask(strokes), sigma)))
 
 
-def missed_limbs(limbs: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float) -> UInt8Array:
+def missed_limbs(limbs: UInt8Array, rest: Mask, envelope: UInt8Array, reach: float, area: float = np.inf) -> UInt8Array:
     """The pieces of the rest (h, w) of a shape that reach far, and are slender. Bags and hair do not.
 
     envelope: the mask of the body that landmarks explain. reach: the length of an upper arm, in pixels.
-    limbs: the mask of what may be such a limb.
+    limbs: the mask of what may be such a limb. area: that of the shape, if its large pieces count too.
     """
     pieces, distances = components(rest), distance_transform(envelope < 128)
     sizes = np.bincount(pieces.ravel()).clip(1)
@@ -140,7 +141,7 @@ def missed_limbs(limbs: UInt8Array, rest: Mask, envelope: UInt8Array, reach: flo
     np.maximum.at(farthest, pieces[rest], distances[rest])
     np.minimum.at(nearest, pieces[rest], distances[rest])
     # A threshold would make pieces come and go, so they grow.
-    shares = np.interp(farthest / sizes**0.5, _SLENDER, (0, 1))
+    shares = np.maximum(np.interp(farthest / sizes**0.5, _SLENDER, (0, 1)), np.interp(sizes / area, _LARGE, (0, 1)))
     shares *= np.interp(np.bincount(pieces.ravel(), limbs.ravel()) / 255 / sizes, _LIMB, (0, 1))
     lengths = farthest * shares * np.interp(farthest / reach, _FAR, (0, 1)) * (nearest < 0.2 * reach)
     return dilate(rest & (distances <= lengths[pieces]), 1) * np.uint8(255)

@@ -20,7 +20,10 @@ _BUILD = 0.42  # that root relative to the height of a whole person
 _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
 _SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
-_FOOT, _SLANT = 0.38, 1.05  # height of the higher ankle, and the factor by which an upright leg is wider than it is thick
+_FOOT, _SLANT = (
+    0.38,
+    1.05,
+)  # height of the higher ankle, and the factor by which an upright leg is wider than it is thick
 _APART = 0.15, 0.35  # upper arms between two legs, from which they come to be side by side
 _SHADOW = 0.45  # darkness between the legs
 
@@ -63,7 +66,8 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
     depths = (rows - (waist.middle - window.origin).imag * window.scale) / size
     left, right = is_inside.argmax(1)[:, None], len(columns) - 1 - is_inside[:, ::-1].argmax(1)[:, None]
     # Where one foot ends, or a sole is round, the sides close in. The legs must not curl around with them.
-    ankles = max(0, int(np.nonzero(is_inside)[0].max() - _FOOT * size))
+    filled = np.flatnonzero(is_inside.any(1))
+    ankles = filled[filled >= filled[-1] - _FOOT * size][0]
     left[ankles:], right[ankles:] = left[ankles], right[ankles]
     inwards, half = np.minimum(columns - left, right - columns) / size, (right - left) / 2 / size
     # The gap opens below the crotch, however wide the hips are.
@@ -71,8 +75,8 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
     gaps = np.minimum(half - np.interp(depths, (_CROTCH, _KNEE), _WIDTHS), opening) * is_inside.max(1)[:, None]
     widths = np.maximum(half - np.maximum.accumulate(gaps), _SLIMMEST)
     # A thigh that slants is wider along a row than it is thick. Below the feet, the outline must not count.
-    outline = (inwards >= 0) & is_inside.any(1)[:, None] | (rows > ankles)
-    inwards = np.minimum(inwards, _SLANT * distance_transform(outline) / size)
+    outline = (inwards >= 0) & is_inside.max(1)[:, None] | (rows > ankles)
+    inwards = np.minimum(inwards, distance_transform(outline).clip(max=size) * (_SLANT / size))
     cv2.min(shape, cv2.convertScaleAbs((0.5 + (widths - inwards) * size / 1.5).clip(0, 1), alpha=255), shape)
     seam = np.exp(-(((inwards - np.minimum(widths, half)) / 0.035) ** 2)) * (20 * opening).clip(0, 1)
     light = 1 - _SHADOW * certainty * seam * np.interp(half, (0.1, 0.15), (0, 1))
@@ -81,7 +85,7 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
 
 def add_seam(colours: UInt8Array, legs: Sequence[Sequence[complex]], reach: float, window: Window) -> None:
     """Shade a picture (h, w, 3) between two legs (hip, knee, ankle) that are side by side, or they look like one."""
-    (hips, knees, ankles), across = np.mean(legs, 0), np.subtract(*legs).mean()
+    (hips, knees, ankles), across = np.mean(legs, 0), np.subtract(legs[0], legs[1]).mean()
     shade = 255 * float(np.interp(abs((across / direction(ankles - hips)).imag) / reach, _APART, (0, 1)))
     seam = window.mask([Stroke([0.65 * hips + 0.35 * knees, knees, ankles], [0.045 * reach] * 3, shade)])
     light = cv2.convertScaleAbs(blurred(seam, 0.05 * reach * window.scale), None, -1.5 * _SHADOW, 255)

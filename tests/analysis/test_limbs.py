@@ -1,0 +1,121 @@
+"""Limbs against their silhouette, and against a second look."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+from typing import Any
+
+import cv2
+import numpy as np
+import pytest
+
+from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.isolation import with_second_look
+from motionveil.analysis.landmarks import Finder
+from motionveil.analysis.limbs import with_checked_limbs
+from motionveil.networks.landmarks import Pose, Square
+from motionveil.scene.frames import Subject
+from motionveil.scene.keypoints import ANKLE, BODY, HANDS, KEYPOINTS, KNEE, LIMBS, VISIBLE, WRIST, mirrored
+from motionveil.scene.scene import HEAD, Detection, Keyframe, cropped, whole
+
+GRID = 360, 360
+ARM, TORSO, LEG = (1 + BODY_PARTS.index(name) for name in ("arm", "torso", "leg"))
+LEFT_ARM, _, LEFT_LEG, _ = LIMBS
+
+
+def true_joints() -> np.ndarray:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    left = np.array([(22, 90), (45, 125), *[(60, 160)] * 4, (14, 170), (25, 230), *[(35, 290)] * 3])
+    keypoints[: BODY.stop : 2, :2], keypoints[1 : BODY.stop : 2, :2] = left, left * (-1, 1)
+    keypoints[BODY] += 180, 0, 0.9, 0
+    return keypoints
+
+
+def body(limb: list[int], shift: tuple[int, int] = (0, 0), confidence: float = 0.9) -> Detection:
+    """Somebody with a true silhouette, and one limb as the pose network has it."""
+    keypoints, cells = true_joints(), np.zeros(GRID, np.uint8)
+    cells[80:180, 158:202], cells[45:80, 165:195] = TORSO, HEAD[0]
+    for (first, second, *_), part in zip(LIMBS, (ARM, ARM, LEG, LEG), strict=True):
+        cv2.polylines(cells, [keypoints[[first - 2, first, second], :2].astype(np.int32)], False, part, 18)
+    keypoints[limb, :2] += shift
+    keypoints[limb, 2] = confidence
+    person = cropped(cells, whole(GRID), 0.9)
+    assert person is not None
+    return replace(person, keypoints=keypoints, number=1)
+
+
+def keyframe_of(*people: Detection) -> Keyframe:
+    return Keyframe(0, (0.0,), None, np.zeros(GRID, bool), people)
+
+
+def checked(*people: Detection) -> np.ndarray:
+    return np.array(with_checked_limbs(keyframe_of(*people)).detections[0].keypoints)
+
+
+@pytest.mark.parametrize(
+    ("limb", "shift", "is_seen"),
+    [(LEFT_ARM, 0, True), (LEFT_ARM, -50, False), (LEFT_LEG, 0, True), (LEFT_LEG, -60, False)],
+    ids=["free arm", "arm on the trunk", "free leg", "leg on the other"],
+)
+def test_a_faint_limb_is_real_if_only_it_explains_the_silhouette(limb: list[int], shift: int, is_seen: bool) -> None:
+    assert (checked(body(limb, (shift, 0), 0.1))[limb[1], 2] >= VISIBLE) == is_seen
+
+
+def test_an_arm_on_nobody_is_made_up_unless_it_has_fingers() -> None:
+    person, neighbour = body(LEFT_ARM, (20, -60)), Detection(230, 40, np.full((90, 60), TORSO, np.uint8), 0.9)
+    assert checked(person)[WRIST, 2] < VISIBLE <= checked(person, neighbour)[WRIST, 2]
+    keypoints = np.array(person.keypoints)
+    keypoints[HANDS[0]] = keypoints[WRIST]
+    assert checked(replace(person, keypoints=keypoints))[WRIST, 2] >= VISIBLE
+
+
+def test_a_leg_beside_its_silhouette_moves_onto_it_and_its_old_place_stays_a_leg() -> None:
+    (person,) = with_checked_limbs(keyframe_of(body(LEFT_LEG, (25, 0)))).detections
+    assert abs(np.array(person.keypoints) - true_joints())[LEFT_LEG].max() < 10
+    shapes = filter(None, (each.silhouette(GRID, [LEG]) for each in Subject([person], [1.0]).with_doubted()))
+    assert any(Detection(*each.box[:2], each.parts, 0).within(whole(GRID))[260, 235] == LEG for each in shapes)
+
+
+def test_no_foot_grows_out_of_a_hip() -> None:
+    keypoints = true_joints()
+    keypoints[KNEE, :2], keypoints[LEFT_LEG[1:], :2] = (195, 190), (215, 185)
+    assert checked(replace(body([]), keypoints=keypoints))[ANKLE, 1] == 290
+
+
+def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: int = 62, error: int = 0) -> Detection:
+    """The first person, given a network that sees their true pose. error: of the limbs, unless it sees a mirror."""
+    x, y = np.meshgrid(*[np.arange(GRID[0])] * 2)
+
+    def pose(crop: np.ndarray, square: Square) -> Pose:
+        # The colours tell where a crop is from. Only its middle is not faded.
+        window = np.s_[95:122, 124:132]
+        colours, pixels = crop[window].reshape(-1, 3) * (2, 2, 1), np.mgrid[window][::-1].reshape(2, -1).T
+        matrix = np.linalg.lstsq(colours, pixels)[0]
+        keypoints = mirrored(true_joints()) if matrix[0, 0] < 0 else true_joints()
+        keypoints[LEFT_ARM + LEFT_LEG, 0] += error * (matrix[0, 0] > 0)
+        points = np.vstack([[(180, ears)] * 11, keypoints[BODY, :2], [(180, 170), (180, 30)]])
+        joints = np.column_stack([points @ matrix[:2] + matrix[2], np.zeros(35), np.ones(35)]).astype(np.float32)
+        assert crop[20, 20, 2] > 50
+        return Pose(joints, 1, joints, np.full(33, peak, np.float32))
+
+    estimator: Any = SimpleNamespace(pose=pose)
+    finder = Finder.of(np.dstack([x // 2, y // 2, np.ones(GRID)]).astype(np.uint8), estimator)
+    return with_second_look(keyframe_of(*people), lambda *_: [forearm] * 3, finder).detections[0]
+
+
+@pytest.mark.parametrize("limb", [LEFT_ARM, LEFT_LEG], ids=["arm", "leg"])
+@pytest.mark.parametrize("doubt", [{}, {"peak": 0.2}, {"error": -30}], ids=str)
+def test_two_distinct_looks_that_agree_outvote_the_first(limb: list[int], doubt: dict[str, Any]) -> None:
+    found = looked_at(person := body(limb, (-25, 0)), **doubt)
+    assert abs(np.array(found.keypoints) - true_joints())[limb, :2].max() == pytest.approx(25 * bool(doubt), abs=6)
+    assert found.doubted is (None if doubt else person.keypoints)
+
+
+def test_no_arm_moves_to_where_dinov2_sees_none() -> None:
+    assert looked_at(person := body(LEFT_ARM, (-25, 0)), forearm=-2) is person
+
+
+def test_missing_joints_must_be_distinct_fit_the_head_and_be_nobody_elses() -> None:
+    person = replace(body([]), keypoints=None)
+    assert abs(np.array(looked_at(person).keypoints) - true_joints())[:, :2].max() < 6
+    for found in (looked_at(person, peak=0.2), looked_at(person, ears=200), looked_at(person, body([]))):
+        assert found is person

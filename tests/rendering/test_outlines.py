@@ -1,0 +1,43 @@
+"""A figure has one trunk and two legs, whatever its silhouette lacks."""
+
+import numpy as np
+import pytest
+
+from motionveil.imaging import components
+from motionveil.rendering.cloth import Waist
+from motionveil.rendering.layers import Window
+from motionveil.rendering.outlines import add_trunk
+from motionveil.rendering.trousers import add_seam, part_legs
+from motionveil.scene.frames import Subject
+from motionveil.scene.keypoints import Head
+from motionveil.scene.scene import Detection
+
+WINDOW = Window(0j, 1, (300, 200))
+
+
+@pytest.mark.parametrize("legs", [0, 0.8])
+def test_a_head_does_not_float_above_its_legs(legs: float) -> None:
+    shape = np.zeros(WINDOW.shape, np.uint8)
+    shape[140:290, 80:120] = 255
+    add_trunk(shape, Head(100, 30, 16, 0, 1, 0, 0, -1), legs, WINDOW)
+    assert shape[60:140, 90:110].all() == bool(legs)
+
+
+def test_legs_do_not_curl_into_a_ring_at_a_round_sole() -> None:
+    rows, columns = np.mgrid[:300, :200]
+    shape = (np.hypot((rows - 250).clip(0), columns - 100) < 40) * np.uint8(255)
+    part_legs(shape, np.zeros((*shape.shape, 3), np.uint8), Waist(100 + 120j, 0.5, 100j), WINDOW, 200)
+    assert components(shape[230:] > 127).max() == 2
+
+
+@pytest.mark.parametrize("apart", [0, 20])
+def test_a_shadow_separates_legs_only_if_they_are_side_by_side(apart: int) -> None:
+    colours = np.full((*WINDOW.shape, 3), 200, np.uint8)
+    add_seam(colours, [[complex(100 + x / 2, y) for y in (100, 160, 220)] for x in (apart, -apart)], 40, WINDOW)
+    assert (colours[180, [85, 100, 115], 0] < 160).tolist() == [False, bool(apart), False]
+
+
+def test_eyes_do_not_blink_before_a_face_is_lost() -> None:
+    heads = (np.array(Head(9, 9, 5, 0, 1, 0, 0, -1, eyes), np.float32) for eyes in (1, -1))
+    views = [Detection(0, 0, np.ones((20, 20), np.uint8), 1, head=each) for each in heads]
+    assert Head(*np.array(Subject(views, [0.6, 0.4]).head())).eyes == 1
