@@ -88,7 +88,7 @@ def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: i
     def pose(crop: np.ndarray, square: Square) -> Pose:
         # The colours tell where a crop is from. Only its middle is not faded.
         window = np.s_[95:122, 124:132]
-        colours, pixels = crop[window].reshape(-1, 3) * (2, 2, 1), np.mgrid[window][::-1].reshape(2, -1).T
+        colours, pixels = crop[window].reshape(-1, 3), np.mgrid[window][::-1].reshape(2, -1).T
         matrix = np.linalg.lstsq(colours, pixels)[0]
         keypoints = mirrored(true_joints()) if matrix[0, 0] < 0 else true_joints()
         keypoints[LEFT_ARM + LEFT_LEG, 0] += error * (matrix[0, 0] > 0)
@@ -98,7 +98,7 @@ def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: i
         return Pose(joints, 1, joints, np.full(33, peak, np.float32))
 
     estimator: Any = SimpleNamespace(pose=pose)
-    finder = Finder.of(np.dstack([x // 2, y // 2, np.ones(GRID)]).astype(np.uint8), estimator)
+    finder = Finder.of(np.dstack([x, y, np.ones(GRID)]).clip(max=255).astype(np.uint8), estimator)
     return with_second_look(keyframe_of(*people), lambda *_: [forearm] * 3, finder).detections[0]
 
 
