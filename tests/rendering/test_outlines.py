@@ -30,11 +30,11 @@ def test_legs_do_not_curl_into_a_ring_at_a_round_sole() -> None:
     assert components(shape[230:] > 127).max() == 2
 
 
-@pytest.mark.parametrize("apart", [0, 20])
+@pytest.mark.parametrize("apart", [0, 20, 50])
 def test_a_shadow_separates_legs_only_if_they_are_side_by_side(apart: int) -> None:
     colours = np.full((*WINDOW.shape, 3), 200, np.uint8)
     add_seam(colours, [[complex(100 + x / 2, y) for y in (100, 160, 220)] for x in (apart, -apart)], 40, WINDOW)
-    assert (colours[180, [85, 100, 115], 0] < 160).tolist() == [False, bool(apart), False]
+    assert (colours[180, [85, 100, 115], 0] < 160).tolist() == [False, apart == 20, False]
 
 
 def test_eyes_do_not_blink_before_a_face_is_lost() -> None:

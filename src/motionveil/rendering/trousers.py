@@ -24,7 +24,7 @@ _FOOT, _SLANT = (
     0.38,
     1.05,
 )  # height of the higher ankle, and the factor by which an upright leg is wider than it is thick
-_APART = 0.15, 0.35  # upper arms between two legs, from which they come to be side by side
+_APART = 0.15, 0.35, 0.7, 1.0  # upper arms between two legs, over which they come to be side by side, and then part
 _SHADOW = 0.45  # darkness between the legs
 
 
@@ -86,7 +86,7 @@ def part_legs(shape: UInt8Array, colours: UInt8Array, waist: Waist, window: Wind
 def add_seam(colours: UInt8Array, legs: Sequence[Sequence[complex]], reach: float, window: Window) -> None:
     """Shade a picture (h, w, 3) between two legs (hip, knee, ankle) that are side by side, or they look like one."""
     (hips, knees, ankles), across = np.mean(legs, 0), np.subtract(legs[0], legs[1]).mean()
-    shade = 255 * float(np.interp(abs((across / direction(ankles - hips)).imag) / reach, _APART, (0, 1)))
+    shade = 255 * float(np.interp(abs((across / direction(ankles - hips)).imag) / reach, _APART, (0, 1, 1, 0)))
     seam = window.mask([Stroke([0.65 * hips + 0.35 * knees, knees, ankles], [0.045 * reach] * 3, shade)])
     light = cv2.convertScaleAbs(blurred(seam, 0.05 * reach * window.scale), None, -1.5 * _SHADOW, 255)
     cv2.multiply(colours, cv2.merge([light] * 3), colours, 1 / 255)
