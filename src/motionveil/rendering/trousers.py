@@ -20,10 +20,8 @@ _BUILD = 0.42  # that root relative to the height of a whole person
 _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
 _SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
-_FOOT, _SLANT = (
-    0.38,
-    1.05,
-)  # height of the higher ankle, and the factor by which an upright leg is wider than it is thick
+_FOOT = 0.38  # height of the higher ankle
+_SLANT = 1.05  # factor by which an upright leg is wider than it is thick
 _APART = 0.15, 0.35, 0.7, 1.0  # upper arms between two legs, over which they come to be side by side, and then part
 _SHADOW = 0.45  # darkness between the legs
 

@@ -17,16 +17,15 @@ from ...scene.keypoints import (
     ELBOW,
     FAINT,
     HANDS,
-    HIP,
     KNEE,
     LIMBS,
-    SHOULDER,
     VISIBLE,
     WRIST,
     reach_of,
     with_sides_of,
 )
 from ...scene.scene import FRINGE, Detection, cropped, united, whole
+from ..bodies import TRUNK
 from .voters import Voter
 
 # A vote loses a factor of e for each of these, in upper arms. So a fast limb has only its own vote.
@@ -34,7 +33,6 @@ _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
 _WIDTH = 0.36  # of a limb, in upper arms
-_TRUNK = [SHOULDER, SHOULDER + 1, HIP, HIP + 1]
 
 
 def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int, int]) -> Detection:
@@ -43,7 +41,7 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
     keypoints, reach = own.copy(), reach_of(own)
     votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
     distances = imaging.distance_transform(~person.silhouette).clip(max=9_999)
-    for joints in (_TRUNK, *LIMBS):
+    for joints in (TRUNK, *LIMBS):
         points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
         logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)
         apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
