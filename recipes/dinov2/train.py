@@ -20,6 +20,7 @@ from tqdm import tqdm
 
 from motionveil.networks.dinov2 import (
     CLUTTER_PATH,
+    CONTOURS_PATH,
     HEAD_PATH,
     HELD_PATH,
     HELD_TOKENS,
@@ -35,6 +36,8 @@ from ..encoder.data import IGNORE, PERSON, Photo, load_photos
 from .adverse import mixed_views
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
+from .contours import contour_views
+from .contours_head import ContoursHead
 from .head import Head
 from .held import held_views
 from .held_head import HeldHead
@@ -51,7 +54,7 @@ _VIEWS = {
 }
 """The number of views of each kind per photograph, by its domain."""
 _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
-_BATCH, _ROOMS, _MIXED, _HELD = 16, 2000, 14_000, 8000
+_BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS = 16, 2000, 14_000, 8000, 12_000
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -88,7 +91,10 @@ def without_owners(sample: Sample) -> Sample:
 
 
 def train(
-    head: Head | OwnersHead | ClutterHead | HeldHead, items: Sequence[Sample], epochs: int, rate: float = 2e-3
+    head: Head | OwnersHead | ClutterHead | HeldHead | ContoursHead,
+    items: Sequence[Sample],
+    epochs: int,
+    rate: float = 2e-3,
 ) -> None:
     """Train a head on cached views, in batches of one shape. rate: the highest learning rate."""
     random, batches = np.random.default_rng(0), []
@@ -152,11 +158,24 @@ def train_held(photos: Sequence[Photo], cache: Path) -> None:
     onnx.save(head.graph(HELD_TOKENS), HELD_PATH)
 
 
+def train_contours(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
+    """Write `ContoursHead`, starting from `OwnersHead`."""
+    street, wild = ([each for each in photos if each.domain == name] for name in ("street", "wild"))
+    views = contour_views(with_owners([*chosen_photos(wild), *street], cache / "who"), empty, range(_CONTOURS))
+    samples = [*cache_views(views, OWNERS_TOKENS, cache / "contours")]
+    torch.manual_seed(0)
+    (head := ContoursHead(len(OWNERS_TOKENS))).start_from(OWNERS_PATH)
+    train(head, samples, 6)
+    onnx.save(head.graph(OWNERS_TOKENS), CONTOURS_PATH)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 34 GB")
-    parser.add_argument("--only", choices=("people", "owners", "clutter", "held", "probes"), help="train only this")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 37 GB")
+    parser.add_argument(
+        "--only", choices=("people", "owners", "clutter", "held", "contours", "probes"), help="train only this"
+    )
     arguments = parser.parse_args()
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
     photos = load_photos(arguments.data, "train")
@@ -168,6 +187,9 @@ def main() -> None:
         train_held(photos, arguments.out)
         return
     empty = [photo for photo in photos if photo.domain == "empty"]
+    if arguments.only == "contours":
+        train_contours(photos, empty, arguments.out)
+        return
     outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
     by_name = {each.name: with_outlines(each) for each in outlined}
     corrected = [by_name.get(each.name, each) for each in photos]
@@ -186,6 +208,7 @@ def main() -> None:
         train_clutter(corrected, empty, close_ups, arguments.out)
     if arguments.only is None:
         train_held(photos, arguments.out)
+        train_contours(photos, empty, arguments.out)
 
 
 if __name__ == "__main__":

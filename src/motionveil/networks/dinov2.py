@@ -9,7 +9,7 @@ from safetensors.numpy import load_file
 
 from .. import imaging
 from .._core.errors import OptionError
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import Float32Array, Mask, UInt8Array
 from .engine import FileSource, InferenceNetwork, load_network
 from .probes import PROBE_PATCHES, PROBE_TOKENS, PROBES_PATH, Probe, features_of
 from .weights import ASSETS
@@ -20,6 +20,8 @@ PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trun
 OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
 CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion on people, from the same tokens
 HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", OWNERS_TOKENS[-1:]  # the same for the things that they hold
+CONTOURS_PATH = ASSETS / "dinov2_contours.onnx"  # the outline of one person, from the same tokens and a rough mask
+CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * 8  # along a side of its crop, and of its masks
 
 
 class PersonMaps(NamedTuple):
@@ -57,6 +59,7 @@ class PersonClassifier:
         self._clutter = load_network(FileSource(CLUTTER_PATH, dynamic=True), threads=threads)
         self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
         self._held = load_network(FileSource(HELD_PATH, dynamic=True), threads=threads)
+        self._contours = load_network(FileSource(CONTOURS_PATH, dynamic=True), threads=threads)
         self._probes = load_file(PROBES_PATH)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
@@ -71,6 +74,15 @@ class PersonClassifier:
     def things(self, image: UInt8Array, patches: int) -> Float32Array:
         """Like a call, but returns the logits (h, w) of things that people can hold. What they wear is none."""
         return np.asarray(self._held(self._tokens(image, patches)[-1])[0][0, ..., 0])
+
+    def contour(self, crop: UInt8Array, masks: Mask) -> tuple[Float32Array, PersonMaps]:
+        """The logits (72, 72) of one person in a square crop (n, n, 3) uint8 RGB, and the maps of the crop.
+
+        masks: (72, 72, 2), roughly where that person is, and where all others are.
+        """
+        tokens = self._trunk((image := imaging.resize_image(crop, (CONTOUR_PIXELS,) * 2))[None])
+        guide = np.dstack([imaging.resize_image(image, masks.shape) / np.float32(255), masks])
+        return self._contours(*tokens, guide[None])[0][0, ..., 0], self._maps(tokens)
 
     def probe(self, name: Probe, crop: UInt8Array) -> list[float]:
         """The logits of a linear probe for a square crop (n, n, 3) uint8 RGB."""
