@@ -119,3 +119,16 @@ def test_missing_joints_must_be_distinct_fit_the_head_and_be_nobody_elses() -> N
     assert abs(np.array(looked_at(person).keypoints) - true_joints())[:, :2].max() < 6
     for found in (looked_at(person, peak=0.2), looked_at(person, ears=200), looked_at(person, body([]))):
         assert found is person
+
+
+def test_the_joints_of_somebody_distant_give_way_to_those_that_fill_the_outline(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("motionveil.analysis.isolation.is_distant", lambda *_: True)
+    squeezed = true_joints()
+    squeezed[BODY, 1] = 20 + 0.6 * squeezed[BODY, 1]
+    found = looked_at(person := replace(body([]), keypoints=squeezed))
+    assert abs(np.array(found.keypoints) - true_joints())[:, :2].max() < 6
+    assert found.doubted is squeezed
+    assert looked_at(person, peak=0.2) is person
+    assert looked_at(right := body([])) is right

@@ -20,6 +20,7 @@ from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
+from .contours import with_contours
 from .exposure import brightened, gain_of
 from .gaps import carried
 from .groups import regrouped
@@ -42,6 +43,7 @@ from .opinion import Opinion
 from .ownership import reassigned, with_pieces
 from .people import PeopleFinder, joined_at_seam
 from .plausibility import has_face
+from .propagation import Propagation
 from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
 from .smoothing import smoothed
 from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
@@ -87,13 +89,15 @@ class Analyser:
 
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
-        frames, copies = fork(frames_of(clips, self.tuning))
+        if self.people is None or self.landmarks is None:
+            yield from self._at_first_look(frames_of(clips, self.tuning))
+            return
+        (frames, copies), classifier = fork(frames_of(clips, self.tuning)), self.people.classifier
+        propagated = Propagation(classifier.contour, self.tuning)
         for keyframe in self._at_first_look(frames):
-            frame = next(each for each in copies if each.index == keyframe.index)
-            if self.people is None or self.landmarks is None or not keyframe.detections:
-                yield keyframe
-            else:
-                yield with_second_look(keyframe, self.people.classifier.probe, Finder.of(frame.bright, self.landmarks))
+            finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
+            exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
+            yield with_second_look(exact, classifier.probe, finder)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)
@@ -159,11 +163,11 @@ class Analyser:
         if not (lost := [moved for each in traces if (moved := each.moved(flow, grid)).is_lost(people)]):
             return look
         finder = Finder.of(image := look.frame.bright, self.landmarks)
-        people, picture = followed(people, lost, finder), imaging.resize_image(finder.image, grid)
+        people = followed(people, lost, finder)
         lost = [each for each in lost if each.is_body and each.is_lost(people)]
         if self.people is not None:
             people = with_lost_bodies(people, (each.points for each in lost), partial(self.people.owners, image), grid)
-        people = [each if each.colours is not None else with_colours(each, picture) for each in people]
+        people = [each if each.colours is not None else with_colours(each, finder.picture) for each in people]
         return _Look(look.frame, look.opinion, (*people, *things), owners_of(people, grid), lost)
 
     def _verified(self, look: _Look) -> _Look:

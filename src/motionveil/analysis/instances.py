@@ -84,10 +84,10 @@ def _matched(
         ious[row, column] = (new & mask).sum() / max(1, (new | mask).sum())
         on_faces[row, column] = (new & faces[column]).sum() / max(1, faces[column].sum())
     rows = {column: row for row, column in best_pairs((ious + on_faces) * (ious > _IOU)) if ious[row, column] > _IOU}
-    masks = {column: _attached(instances[row], old[column]) for column, row in rows.items()}
+    masks = {column: attached(instances[row], old[column]) for column, row in rows.items()}
     for row in sorted({*range(len(modes))} - {*rows.values()}):
         if (host := int(np.argmax([(instances[row] & each).sum() for each in old]))) in rows:
-            new = _attached(instances[row], old[host])
+            new = attached(instances[row], old[host])
             is_other = np.linalg.norm(modes[row] - modes[rows[host]]) > _OTHER and new.sum() > _BODY * view.patch**2
             if is_other and host in members and _is_second(new, masks[host], people[host], view):
                 masks[len(old) + row] = new
@@ -127,7 +127,7 @@ def _instances(modes: Sequence[Float32Array], known: Mask, view: View) -> list[M
     return [is_seen & (nearest == index) for index in range(len(maps))]
 
 
-def _attached(mask: Mask, other: Mask) -> Mask:
+def attached(mask: Mask, other: Mask) -> Mask:
     """The connected pieces of a mask of which a tenth or more lies in another."""
     pieces = imaging.components(mask)
     is_attached = 10 * np.bincount(pieces.ravel(), other.ravel()) >= np.bincount(pieces.ravel())

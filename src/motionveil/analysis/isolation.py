@@ -16,18 +16,35 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, UInt8Array
 from ..networks.landmarks import Pose, Square
 from ..networks.probes import Probe
-from ..scene.keypoints import BODY, HANDS, HIP, KEYPOINTS, LIMBS, VISIBLE, mirrored, reach_of, with_sides_of
+from ..scene.keypoints import (
+    BODY,
+    HANDS,
+    HEEL,
+    HIP,
+    KEYPOINTS,
+    KNEE,
+    LIMBS,
+    VISIBLE,
+    Head,
+    mirrored,
+    reach_of,
+    with_sides_of,
+)
 from ..scene.scene import HEAD, PERSON, Detection, Keyframe, whole
 from .bodies import TRUNK, Trace
+from .contours import is_distant
 from .heads import FACE_JOINTS, head_of_pose, is_at_head, with_head
 from .landmarks import Finder, body_of, with_more_hands, with_true_legs
-from .plausibility import corrected, with_covered
-from .squares import body_squares, pieces_of, square_of_body, square_of_forearm
+from .plausibility import corrected, has_face, share_under, with_covered
+from .squares import body_squares, pieces_of, square_of_body, square_of_forearm, square_of_silhouette
 from .verification import CROP, verified
 
-_LEG = 1 + BODY_PARTS.index("leg")
-_MOST = 12  # people in a frame who get a second look, the largest first
-_CELLS, _LEGS, _SCORE = 250, 0.15, 0.5  # their least area, share of legs and score
+_HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
+_MOST = 24  # people in a frame who get a second look, the largest first
+_LEGS, _SCORE = 0.15, 0.5  # their least share of legs and score
+_CELLS = 40, 250  # their least area: for a pose that is judged by their outline, and for one that is not
+_FIT, _BETTER = 0.5, 0.04  # least IoU of such a pose with the silhouette, and its least gain over the first
+_SURE, _BLURRED = 0.9, 0.3  # its least confidence and peaks
 _SIDE, _PIXELS = 9.0, 256  # of the square around a body
 _MARGIN, _BLUR = 6, 5  # pixels of it that stay sharp around a silhouette, and the blur of the rest
 _SAME, _APART = 0.23, 0.4  # distances up to which joints agree, and from which they do not
@@ -39,17 +56,21 @@ def with_second_look(keyframe: Keyframe, probe: _Probe, finder: Finder) -> Keyfr
     """Correct limbs, and find missing joints. probe: see `verified`."""
     people = [*keyframe.detections]
     for person in sorted(filter(_is_whole, people), key=lambda each: -each.cells.size)[:_MOST]:
-        if person.has_joints:
-            people[people.index(person)] = _outvoted(person, probe, finder)
-        elif (found := _with_joints(person, finder)) and Trace(0, np.array(found.keypoints)[BODY]).is_lost(people):
-            people[people.index(person)] = verified([found], probe, finder)[0]
+        index, is_large = people.index(person), person.silhouette.sum() >= _CELLS[1]
+        found = _refitted(person, finder) if is_distant(person, finder.grid) else None
+        if found is None and is_large and not person.has_joints:
+            found = _with_joints(person, finder)
+        if found and Trace(0, np.array(found.keypoints)[BODY]).is_lost(people[:index] + people[index + 1 :]):
+            people[index] = _with_former(verified([found], probe, finder)[0], person, finder.grid)
+        elif is_large and person.has_joints:
+            people[index] = _outvoted(person, probe, finder)
     return replace(keyframe, detections=tuple(people))
 
 
 def _is_whole(person: Detection) -> bool:
     """For somebody who is seen only in part, the network would make up the rest in what is faded."""
     area, legs = person.silhouette.sum(), (person.cells == _LEG).sum()
-    return person.label == PERSON and person.score >= _SCORE and bool(area >= _CELLS and legs >= _LEGS * area)
+    return person.label == PERSON and person.score >= _SCORE and bool(area >= _CELLS[0] and legs >= _LEGS * area)
 
 
 def _outvoted(person: Detection, probe: _Probe, finder: Finder) -> Detection:
@@ -92,10 +113,52 @@ def _with_joints(person: Detection, finder: Finder) -> Detection | None:
     if not (is_distinct and is_inside and (is_at_head(pose.joints, cells) or not len(cells))):
         return None
     keypoints[BODY] = with_true_legs(keypoints[BODY], person, finder.grid)
-    head = head_of_pose(pose.joints[:, :3], reach_of(keypoints), len(cells)) if person.head is None else person.head
-    found = with_covered(person, None, with_head(person).head if person.head is None else None, finder.grid)
-    found = replace(found, keypoints=keypoints, head=np.array(head, np.float32))
-    return with_more_hands(found, person.hands, finder.grid[1])
+    return _posed(person, keypoints, pose, finder.grid)
+
+
+def _refitted(person: Detection, finder: Finder) -> Detection | None:
+    """Somebody distant with joints that fill their exact outline, if the first do not. These were fitted to a blob."""
+    if min(*person.box[:2], *np.subtract(finder.grid[::-1], person.box[2:])) <= 0:  # they may go on beyond the frame
+        return None
+    first = _fit(np.array(person.keypoints), person) if person.has_joints else 0.0
+    pose = _isolated(person, square_of_silhouette(person), finder, in_mirror=False)
+    keypoints, peaks = np.hsplit(_keypoints_of(pose), [4])
+    is_sure = pose.confidence >= _SURE and peaks[np.r_[TRUNK, KNEE:HEEL]].mean() >= _BLURRED
+    fits = is_sure and _fit(keypoints, person) >= max(_FIT, first + _BETTER)
+    return _posed(person, keypoints, pose, finder.grid) if fits else None
+
+
+def _fit(keypoints: Float32Array, person: Detection) -> float:
+    """The IoU of a silhouette with a figure of strokes through keypoints (64, 4)."""
+    square, figure = square_of_silhouette(person), np.zeros((64, 64), np.uint8)
+    scale = len(figure) / square.side
+    points = (keypoints[:, :2] - square.centre) * scale + (len(figure) - 1) / 2
+    neck, hips = points[TRUNK].reshape(2, 2, 2).mean(1)
+    limbs = (points[[each[0] - 2, *each]] for each in LIMBS if keypoints[each[1], 2] > 0)
+    lines = [points[[*TRUNK, TRUNK[0]]], np.array([hips, 1.4 * neck - 0.4 * hips]), *limbs]
+    cv2.polylines(figure, [np.rint(each).astype(np.int32) for each in lines], False, 1, 5)
+    mask = square._replace(centre=square.centre - person.box[:2]).crop(person.silhouette.view(np.uint8), len(figure))
+    return float((figure & mask).sum() / max(1, (figure | mask).sum()))
+
+
+def _posed(person: Detection, keypoints: Float32Array, pose: Pose, grid: tuple[int, int]) -> Detection:
+    """Somebody with new joints (64, 4), and with the head of their pose unless they have a better one."""
+    is_rough = person.has_joints and not has_face(person)
+    # A head that is given up is stamped into the parts, which would unname a hand in front of it.
+    if person.head is None or (is_rough and not share_under(Head(*person.head.tolist()), person, [_HAND])):
+        head = head_of_pose(pose.joints[:, :3], reach_of(keypoints), len(next(pieces_of(person, HEAD), ())))
+        person = replace(with_covered(person, None, with_head(person).head, grid), head=np.array(head, np.float32))
+    return with_more_hands(replace(person, keypoints=keypoints, doubted=None), person.hands, grid[1])
+
+
+def _with_former(person: Detection, former: Detection, grid: tuple[int, int]) -> Detection:
+    """Somebody with new joints, whose first limbs stay covered."""
+    if former.doubted is None and not former.has_joints:
+        return person
+    first = replace(
+        with_covered(person, person.doubted, None, grid), keypoints=former.keypoints, doubted=former.doubted
+    )
+    return corrected(first, np.array(person.keypoints), grid)
 
 
 def _isolated(person: Detection, square: Square, finder: Finder, *, in_mirror: bool) -> Pose:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import reduce
+from functools import cached_property, reduce
 from itertools import chain, product
 
 import cv2
@@ -65,12 +65,17 @@ _TORSO_AND_LEGS = slice(1 + BODY_PARTS.index("torso"), 2 + BODY_PARTS.index("leg
 
 def with_colours(person: Detection, picture: UInt8Array) -> Detection:
     """Set the colours of somebody, given the frame on the grid, (rows, columns, 3) uint8 RGB."""
-    # Coarse in lightness, finer in hue. The most saturated colours share the outermost bins.
-    lab = cv2.cvtColor(picture[slices(person.box)], cv2.COLOR_RGB2Lab)
-    lab = cv2.min(cv2.max(lab, (0, 64, 64, 0)), (255, 191, 191, 0))
-    mask = (person.silhouette if person.silhouette.any() else person.cells > 0).view(np.uint8)
-    counts = cv2.calcHist([lab], [0, 1, 2], mask, [4, 16, 16], [0, 256, 64, 192, 64, 192])
+    mask = person.silhouette if person.silhouette.any() else person.cells > 0
+    counts = np.bincount(colour_bins(picture[slices(person.box)])[mask], minlength=1024).reshape(4, 16, 16)
     return replace(person, colours=np.sqrt(_density(counts).ravel(), dtype=np.float32))
+
+
+def colour_bins(pixels: UInt8Array) -> np.ndarray:
+    """The indices (h, w) in `Detection.colours` of pixels (h, w, 3) uint8 RGB."""
+    # Coarse in lightness, finer in hue. The most saturated colours share the outermost bins.
+    lightness, *hues = cv2.split(cv2.cvtColor(pixels, cv2.COLOR_RGB2Lab))
+    a, b = ((each.clip(64, 191) - 64) // 8 for each in hues)
+    return np.asarray(np.uint16(256) * (lightness // 64) + 16 * a + b)
 
 
 def _density(counts: np.ndarray) -> np.ndarray:
@@ -159,6 +164,11 @@ class Finder:
         return cls(
             estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
         )
+
+    @cached_property
+    def picture(self) -> UInt8Array:
+        """The image on the grid, (rows, columns, 3)."""
+        return imaging.resize_image(self.image, self.grid)
 
     def crop(self, square: Square, size: int) -> UInt8Array:
         """See `Square.crop`."""

@@ -13,7 +13,7 @@ import numpy as np
 from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, VISIBLE, WRIST, Head, reach_of, size_of_hand, unit, with_sides_of
-from ..scene.motion import displacements, grown, is_small, moved
+from ..scene.motion import displacements, grown, is_small, moved, step_between
 from ..scene.scene import (
     FRINGE,
     HEAD,
@@ -191,7 +191,8 @@ def _jump(person: Detection, last: Detection | None, flow: Float32Array | None, 
     if last is None or flow is None or not last.silhouette.any():
         return _JUMPS[1]
     now, last = (replace(each, cells=each.as_drawn(is_whole=True).silhouette.view(np.uint8)) for each in (person, last))
-    pairs = ((shared_cells(now, each), now.cells.sum() + each.cells.sum()) for each in (last, moved(last, flow, grid)))
+    there = last.shifted(*step_between(last, now)) if is_small(now) else moved(last, flow, grid)
+    pairs = ((shared_cells(now, each), now.cells.sum() + each.cells.sum()) for each in (last, there))
     return 1 - max(shared / max(1, int(both) - shared) for shared, both in pairs)
 
 

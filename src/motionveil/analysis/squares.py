@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import islice
 
+import cv2
 import numpy as np
 
 from .. import imaging
@@ -35,6 +36,12 @@ def body_squares(person: Detection, head: Float32Array, grid: tuple[int, int], f
     cut_off = Square(head.mean(0) + 0.37 * height * np.array([-np.sin(angle), np.cos(angle)]), height, angle)
     is_cut_off = height > (1.15 if not angle and person.box[3] >= grid[0] - 1 else 1.5) * size
     return [cut_off] * is_cut_off + [upright._replace(angle=angle)] + [upright] * (angle != 0)
+
+
+def square_of_silhouette(person: Detection, room: float = 0.0) -> Square:
+    """The upright square around somebody without their fringe. room: further cells along a side."""
+    left, top, *size = cv2.boundingRect(person.silhouette.view(np.uint8))
+    return Square(np.add((left, top), person.box[:2]) + np.subtract(size, 1) / 2, 1.3 * max(size) + room)
 
 
 def proposed_square(joints: Float32Array) -> Square:

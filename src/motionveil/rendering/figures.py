@@ -179,7 +179,7 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
     if not (is_upright and len(rows) and rows[0] + person.box[1] > 0 and (height := np.ptp(rows) + 1) < _DISTANT):
         return None
     x = columns[rows < rows[0] + 0.25 * height].mean() + person.box[0]
-    return Head(float(x), float(rows[0] + person.box[1] - 0.03 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
+    return Head(float(x), float(rows[0] + person.box[1] + 0.05 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
 
 
 def _side(keypoints: Float32Array, side: int) -> _Side:
