@@ -6,6 +6,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+from scripts.fidelity import frames_at, references_of
 
 from motionveil import imaging
 from motionveil._core.types import BODY_PARTS
@@ -17,7 +18,6 @@ from motionveil.networks.dinov2 import PersonClassifier, PersonMaps
 from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.scene.keypoints import HANDS, KEYPOINTS, Head
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, union, united, whole
-from scripts.fidelity import frames_at, references_of
 
 GRID = 200, 200
 LEG = 1 + BODY_PARTS.index("leg")

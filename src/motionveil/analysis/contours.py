@@ -12,20 +12,20 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.dinov2 import CONTOUR_CELLS, CONTOUR_PIXELS, PersonMaps
 from ..scene.motion import grown
 from ..scene.scene import PERSON, Box, Detection, Keyframe, cropped, has_values, united
 from .instances import DETAILS, attached
-from .landmarks import Finder, with_colours
+from .landmarks import Finder, shows_legs, with_colours
+from .people import is_cut_off
 from .squares import square_of_silhouette
 
 _MOST = 24  # people in a frame who get a close look, the most certain first
 _CELLS, _SCORE = 12, 0.4  # their least area and score
 _TINY, _SMALL, _LARGE = 0.12, 0.4, 0.9  # lengths, relative to the short side
-_LEG, _LEGS = 1 + BODY_PARTS.index("leg"), 0.15  # the share of legs from which somebody is seen whole
 _ROOM = 8  # cells by which a close look is wider than usual, as the silhouette may be only a part of them
-_SAME, _FREE = 0.35, 0.85  # least IoU of the two outlines, and least share of the new one that is nobody else's
+_SAME, _FREE = 0.45, 0.85  # least IoU of the two outlines, and least share of the new one that is nobody else's
 Outliner = Callable[[UInt8Array, Mask], tuple[Float32Array, PersonMaps]]  # see `PersonClassifier.contour`
 
 
@@ -47,14 +47,14 @@ def is_distant(person: Detection, grid: tuple[int, int]) -> bool:
 def _is_rough(person: Detection, grid: tuple[int, int]) -> bool:
     """Of those who are seen only in part, a close look knows no more than the other networks."""
     area, length = int(person.silhouette.sum()), max(person.cells.shape) / min(grid)
-    is_whole = (person.cells == _LEG).sum() >= _LEGS * area and length < _LARGE
+    is_whole = shows_legs(person) and length < _LARGE
     may_gain = length < _TINY or (is_whole and (is_distant(person, grid) or not person.has_joints))
     return person.label == PERSON and person.score >= _SCORE and area >= _CELLS and bool(may_gain)
 
 
 def redrawn(person: Detection, others: Sequence[Detection], outliner: Outliner, finder: Finder) -> Detection:
-    """Somebody with the outline of a close look, unless that shows something else."""
-    if (found := outlined(person, others, outliner, finder)) is None:
+    """Somebody with the outline of a close look, unless that shows something else. It fails at the frame's edge."""
+    if is_cut_off(person, finder.grid) or (found := outlined(person, others, outliner, finder)) is None:
         return person
     both = united(person, found)
     own = person.silhouette_in(both.box)

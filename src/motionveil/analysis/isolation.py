@@ -34,14 +34,15 @@ from ..scene.scene import HEAD, PERSON, Detection, Keyframe, whole
 from .bodies import TRUNK, Trace
 from .contours import is_distant
 from .heads import FACE_JOINTS, head_of_pose, is_at_head, with_head
-from .landmarks import Finder, body_of, with_more_hands, with_true_legs
+from .landmarks import Finder, body_of, shows_legs, with_more_hands, with_true_legs
+from .people import is_cut_off
 from .plausibility import corrected, has_face, share_under, with_covered
 from .squares import body_squares, pieces_of, square_of_body, square_of_forearm, square_of_silhouette
 from .verification import CROP, verified
 
-_HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
+_HAND = 1 + BODY_PARTS.index("hand")
 _MOST = 24  # people in a frame who get a second look, the largest first
-_LEGS, _SCORE = 0.15, 0.5  # their least share of legs and score
+_SCORE = 0.5  # their least score
 _CELLS = 40, 250  # their least area: for a pose that is judged by their outline, and for one that is not
 _FIT, _BETTER = 0.5, 0.04  # least IoU of such a pose with the silhouette, and its least gain over the first
 _SURE, _BLURRED = 0.9, 0.3  # its least confidence and peaks
@@ -69,8 +70,8 @@ def with_second_look(keyframe: Keyframe, probe: _Probe, finder: Finder) -> Keyfr
 
 def _is_whole(person: Detection) -> bool:
     """For somebody who is seen only in part, the network would make up the rest in what is faded."""
-    area, legs = person.silhouette.sum(), (person.cells == _LEG).sum()
-    return person.label == PERSON and person.score >= _SCORE and bool(area >= _CELLS[0] and legs >= _LEGS * area)
+    area = int(person.silhouette.sum())
+    return person.label == PERSON and person.score >= _SCORE and area >= _CELLS[0] and shows_legs(person)
 
 
 def _outvoted(person: Detection, probe: _Probe, finder: Finder) -> Detection:
@@ -118,7 +119,7 @@ def _with_joints(person: Detection, finder: Finder) -> Detection | None:
 
 def _refitted(person: Detection, finder: Finder) -> Detection | None:
     """Somebody distant with joints that fill their exact outline, if the first do not. These were fitted to a blob."""
-    if min(*person.box[:2], *np.subtract(finder.grid[::-1], person.box[2:])) <= 0:  # they may go on beyond the frame
+    if is_cut_off(person, finder.grid):
         return None
     first = _fit(np.array(person.keypoints), person) if person.has_joints else 0.0
     pose = _isolated(person, square_of_silhouette(person), finder, in_mirror=False)

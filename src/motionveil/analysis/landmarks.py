@@ -280,8 +280,7 @@ class Finder:
     def _focused_on(self, person: Detection, others: Sequence[Detection]) -> Finder:
         """The finder for an image in which somebody's neighbours are faint. The pose network expects one person."""
         # For somebody who is seen only in part, it would make up the rest where the neighbours were.
-        is_whole = (person.cells == _LEG_PART).sum() >= _LEGS * person.silhouette.sum()
-        if not (is_whole and person.score >= _CLEAR and max(person.cells.shape) >= _LARGE * min(self.grid)):
+        if not (shows_legs(person) and person.score >= _CLEAR and max(person.cells.shape) >= _LARGE * min(self.grid)):
             return self
         box = grown(person.box, max(person.cells.shape) // 2, self.grid) or person.box
         near = [each.within(box) for each in others if has_values(each.cells, HEAD).any()]  # or it may be a limb
@@ -403,6 +402,11 @@ class Finder:
 def body_of(joints: Float32Array) -> Float32Array:
     """The keypoints (22, 4) among `Pose.joints`."""
     return joints[FACE_JOINTS:33, [0, 1, 3, 2]]
+
+
+def shows_legs(person: Detection) -> bool:
+    """Whether so much of a silhouette is leg that it is probably that of a whole body."""
+    return bool((person.cells == _LEG_PART).sum() >= _LEGS * person.silhouette.sum())
 
 
 def may_be_limb(piece: Detection, person: Detection) -> bool:

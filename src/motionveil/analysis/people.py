@@ -423,9 +423,14 @@ def _has_head(person: Detection) -> bool:
     return bool(has_values(person.cells, HEAD).sum() > 0.05 * person.silhouette.sum())
 
 
+def is_cut_off(person: Detection, grid: tuple[int, int]) -> bool:
+    """Whether somebody may go on beyond the frame."""
+    return bool(min(*person.box[:2], *np.subtract(grid[::-1], person.box[2:])) <= 0)
+
+
 def _lies(person: Detection, grid: tuple[int, int]) -> bool:
     """Whether somebody in full view is wider than tall, and shows no head."""
-    (height, width), is_inside = person.cells.shape, min(*person.box[:2], *np.subtract(grid[::-1], person.box[2:])) > 0
+    (height, width), is_inside = person.cells.shape, not is_cut_off(person, grid)
     return bool(is_inside and width > height and not _is_small(person.box, grid) and not _has_head(person))
 
 

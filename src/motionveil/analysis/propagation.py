@@ -36,13 +36,14 @@ from .plausibility import has_face, with_covered, without_joints
 from .tracking import Tracker, are_at_one_depth, length_of, similarity, untracked
 from .tuning import NOISE, Tuning
 
-_MOST, _SECONDS = 4, 2.0  # people who are looked for in a keyframe, and for how long
+_MOST, _SECONDS = 4, 1.0  # people who are looked for in a keyframe, and for how long; errors add up
 _RARE = 0.002  # probability of a colour that somebody has not shown
 _SHARED = 1.2  # log of the odds up to which both have a colour, such as that of hair or jeans
 _SLIP = 0.1  # by which flow misplaces them, relative to the root of their area
 _RIM = 0.03  # half of that by which two outlines differ, in the same unit
-_SIZES = 0.42, 1.6  # the range of their area, relative to the last one that is known
+_SIZES = 0.5, 1.6  # the range of their area, relative to the last one that is known
 _INSIDE = 0.3  # least share of them that lies in the neighbour
+_VISIBLE = 0.25  # least share of both that is theirs; a sliver would creep onto the neighbour
 _LOSS = 0.02  # of its similarity to itself, at most, that the neighbour suffers without them
 _CRUMB = 0.15  # least share of them in a piece
 
@@ -116,6 +117,7 @@ class Propagation:
     ) -> Detection | None:
         """The outline of somebody in a host, if it has their size and colours. odds: see `_log_odds`."""
         least, most = np.multiply(_SIZES, self._known[lost.track].area)
+        least = max(least, _VISIBLE * host.silhouette.sum())
         guess = _only(host, odds > 0)
         if not is_small(lost):  # the host may lack a part of them
             guess = united(guess, _only(lost, ~host.silhouette_in(lost.box)))
