@@ -64,7 +64,7 @@ def _view(people: Sequence[_Somebody], empty: Sequence[Photo], random: np.random
     data = cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, int(random.integers(55, 98))])[1]
     image = cv2.resize(np.array(cv2.imdecode(data, cv2.IMREAD_COLOR)), _SIZE)
     if random.random() < 0.2:  # the edge of the frame
-        turns, width = int(random.integers(4)), random.integers(10, 50)
+        turns, width = int(random.integers(4)), int(random.integers(10, 50))
         np.rot90(image, turns)[:width], np.rot90(labels, turns)[:width] = 0, 0
     cells = CONTOUR_CELLS, CONTOUR_CELLS
     labels = cv2.resize(labels, cells, interpolation=cv2.INTER_NEAREST_EXACT)
@@ -78,7 +78,7 @@ def _cropped(somebody: _Somebody, random: np.random.Generator) -> tuple[np.ndarr
     side = max(width, height) * (random.uniform(0.5, 1) if is_part else random.uniform(1.1, 1.7))
     centre = (left, top) + random.normal(0.5, 0.2 if is_part else 0.07, 2) * (width, height)
     angle = random.choice([0, random.normal(0, 0.3), random.uniform(0, 2 * np.pi)], p=[0.55, 0.3, 0.15])
-    matrix = Square(centre, side, angle).matrix(2 * CONTOUR_PIXELS)
+    matrix = Square(centre.astype(np.float32), side, angle).matrix(2 * CONTOUR_PIXELS)
     border = cv2.BORDER_REPLICATE if photo.domain == "street" else cv2.BORDER_CONSTANT  # these are narrow
     image, who = (
         cv2.warpAffine(each, matrix, (2 * CONTOUR_PIXELS,) * 2, flags=cv2.WARP_INVERSE_MAP | flags, borderMode=border)

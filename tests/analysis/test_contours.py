@@ -84,7 +84,8 @@ def test_the_network_restores_the_limbs_of_distant_players(data_dir: Path) -> No
     for true in (labels == number for number in 1 + np.argsort(-np.bincount(labels.ravel())[1:255])[:6]):
         blob = imaging.smooth(true.astype(np.float32), 2) > 0.5
         blob[int(np.quantile(np.nonzero(true)[0], 0.8)) :] = False
-        assert (rough := cropped(blob * np.uint8(LEG), box, 0.8)) is not None
+        rough = cropped(blob * np.uint8(LEG), box, 0.8)
+        assert rough is not None
         gains.append(iou(redrawn(rough, [], network, finder).silhouette_in(box), true) - iou(blob, true))
     assert np.mean(gains) > 0.05
 
