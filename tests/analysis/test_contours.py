@@ -103,16 +103,21 @@ def after_meeting(
 
 
 def test_people_are_divided_where_their_colours_meet_and_no_cell_loses_its_owner() -> None:
-    one, two = person(44, width=36), person(80)
+    one, two = person(34, width=36), person(70)
     host, found = after_meeting(merged := united(one, two), finder_of((one, RED), (two, BLUE)))
     assert (host.track, found.track) == (1, 2)
     assert min(iou(mask_of(host), mask_of(one)), iou(mask_of(found), mask_of(two))) > 0.88
     assert union([host], GRID)[mask_of(merged)].all()
 
 
+def test_those_who_have_kept_their_places_are_left_to_refinement() -> None:
+    one, two = person(52, width=36), person(88)
+    assert len(after_meeting(united(one, two), finder_of((one, RED), (two, BLUE)))) == 1
+
+
 def test_fingers_that_lie_on_both_stay_covered() -> None:
-    one, two, keypoints = person(44, width=36), person(80), np.zeros((len(KEYPOINTS), 4), np.float32)
-    keypoints[HANDS[0], :3] = np.linspace((68, 90, 1), (92, 90, 1), 21)
+    one, two, keypoints = person(34, width=36), person(70), np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[HANDS[0], :3] = np.linspace((58, 90, 1), (82, 90, 1), 21)
     host, _ = after_meeting(replace(united(one, two), keypoints=keypoints), finder_of((one, RED), (two, BLUE)))
     assert host.doubted is keypoints
 
@@ -123,10 +128,10 @@ def test_fingers_that_lie_on_both_stay_covered() -> None:
     ids=["they could be exchanged unnoticed", "it is somebody else", "it is nobody"],
 )
 def test_people_are_not_divided_if(before: tuple[int, int, int], now: tuple[int, int, int], probability: float) -> None:
-    one, two = person(44, width=36), person(80)
+    one, two = person(34, width=36), person(70)
     assert len(after_meeting(united(one, two), finder_of((one, RED), (two, now)), before, probability)) == 1
 
 
 def test_somebody_whose_head_is_not_found_stays_missing() -> None:
-    one, legs = person(44, width=36), Detection(80, 62, person(80).cells[12:], 0.8)
+    one, legs = person(34, width=36), Detection(70, 62, person(80).cells[12:], 0.8)
     assert len(after_meeting(united(one, legs), finder_of((one, RED), (legs, BLUE)))) == 1

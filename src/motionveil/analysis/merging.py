@@ -37,7 +37,7 @@ def separated(
             expected = {key: each.shifted(*shift_of(each, flow, keyframe.grid)) for key, each in before.items()}
             for key in sorted(lost, key=lambda key: (key in fragments, -before[key].silhouette.sum())):
                 whole = found | whole if key in fragments else whole
-                pair = _divided(expected[key], found, expected, tuning)
+                pair = divided_by_place(expected[key], found, expected, tuning)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
                 if pair and key not in fragments and _is_sliver(before[key], *pair.values()):
                     pair[key] = replace(pair[key], is_glimpse=True)
@@ -47,7 +47,7 @@ def separated(
         yield replace(keyframe, detections=tuple((found | whole).values()))
 
 
-def _divided(
+def divided_by_place(
     lost: Detection, found: Mapping[int, Detection], expected: Mapping[int, Detection], tuning: Tuning
 ) -> dict[int, Detection]:
     """Somebody who is lost, and the detection in which they are, by their tracks; empty if they are in none."""
@@ -79,7 +79,7 @@ def _is_sliver(last: Detection, piece: Detection, rest: Detection) -> bool:
 
 
 def _parted(expected: Detection, piece: Detection, rest: Detection) -> dict[int, Detection]:
-    """The result of `_divided` before people part; empty if the piece is its host's only head."""
+    """The result of `divided_by_place` before people part; empty if the piece is its host's only head."""
     theirs, own = (has_values(each.cells, HEAD).sum() for each in (piece, rest))
     if theirs > max(2 * own, piece.silhouette.sum() / 2):
         return {}

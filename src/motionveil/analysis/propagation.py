@@ -1,7 +1,7 @@
 """Finds those who have merged with a neighbour. Their colours and their last place guide a close look.
 
-This is mask propagation (Perazzi et al., CVPR 2017). No cell loses its cover or an owner. If it fails, `separated`
-divides people by their places alone.
+This is mask propagation (Perazzi et al., CVPR 2017). No cell loses its cover or an owner. Those whom flow has followed are
+left to `separated`: in a hug, their places give calmer shapes than their colours.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from ..scene.scene import (
 )
 from .contours import Outliner, is_distant, outlined, redrawn
 from .landmarks import Finder, colour_bins, with_colours
-from .merging import with_landmarks_in
+from .merging import divided_by_place, with_landmarks_in
 from .plausibility import has_face, with_covered, without_joints
 from .tracking import Tracker, are_at_one_depth, length_of, similarity, untracked
 from .tuning import NOISE, Tuning
@@ -93,6 +93,8 @@ class Propagation:
         if former is None or not (is_near and shared_cells(host, lost)):
             return ()
         if similarity(lost.colours, former.colours) >= self._tuning.same_colours:  # they must count as `Track.rivals`
+            return ()
+        if not is_small(lost) and divided_by_place(lost, found, expected, self._tuning):
             return ()
         others = [each for each in found.values() if each is not host and each.label == PERSON]
         odds = _log_odds(host, lost, former, finder)
