@@ -68,10 +68,11 @@ def test_an_arm_stands_out_if_the_parts_keep_showing_it(count: int, has_relief: 
 
 
 @pytest.mark.parametrize(("height", "has_head"), [(20, True), (60, False)])
-def test_only_somebody_distant_gets_a_head_that_their_silhouette_lacks(height: int, has_head: bool) -> None:
+def test_only_somebody_distant_gets_a_head_that_their_parts_lack(height: int, has_head: bool) -> None:
     parts = np.zeros((80, 20), np.uint8)
     parts[10:, 7:13][: height // 2], parts[10 + height // 2 : 10 + height, 7:13] = TORSO, LEG
-    assert picture_of(parts)[8].any() == has_head
+    head, chest = (each / each.sum() for each in picture_of(parts)[[11, 16], 9])
+    assert (abs(head - chest).max() > 0.1) == has_head
 
 
 @pytest.mark.parametrize(("side", "is_plain"), [(120, False), (180, True)])

@@ -1,7 +1,7 @@
 """Finds those who have merged with a neighbour. Their colours and their last place guide a close look.
 
-This is mask propagation (Perazzi et al., CVPR 2017). No cell loses its cover or an owner. Those whom flow has followed are
-left to `separated`: in a hug, their places give calmer shapes than their colours.
+This is mask propagation (Perazzi et al., CVPR 2017). No cell loses its cover or an owner. Those whom flow has
+followed are left to `separated`: in a hug, their places give calmer shapes than their colours.
 """
 
 from __future__ import annotations

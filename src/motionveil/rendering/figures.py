@@ -173,7 +173,7 @@ def layers_of(
 
 
 def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
-    """A head without a face on somebody distant who stands. Theirs is too small for the silhouette to show it."""
+    """A head without a face on somebody distant who stands. Theirs is too small for the parts to show it."""
     rows, columns = np.nonzero(person.shares > 0.5)
     is_upright = 0.2 < waist.share < 0.9 and direction(waist.axis).imag > 0.7
     if not (is_upright and len(rows) and rows[0] + person.box[1] > 0 and (height := np.ptp(rows) + 1) < _DISTANT):
