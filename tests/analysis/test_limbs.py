@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.isolation import with_second_look
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.limbs import with_checked_limbs
+from motionveil.analysis.poses import SecondLook
 from motionveil.networks.landmarks import Pose, Square
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, KEYPOINTS, KNEE, LIMBS, VISIBLE, WRIST, mirrored
@@ -82,7 +82,7 @@ def test_no_foot_grows_out_of_a_hip() -> None:
 
 
 def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: int = 62, error: int = 0) -> Detection:
-    """The first person, given a network that sees their true pose. error: of the limbs, unless it sees a mirror."""
+    """The first person, given a network that sees them only in isolation. error: of limbs, except in a mirror."""
     x, y = np.meshgrid(*[np.arange(GRID[0])] * 2)
 
     def pose(crop: np.ndarray, square: Square) -> Pose:
@@ -94,12 +94,11 @@ def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: i
         keypoints[LEFT_ARM + LEFT_LEG, 0] += error * (matrix[0, 0] > 0)
         points = np.vstack([[(180, ears)] * 11, keypoints[BODY, :2], [(180, 170), (180, 30)]])
         joints = np.column_stack([points @ matrix[:2] + matrix[2], np.zeros(35), np.ones(35)]).astype(np.float32)
-        assert crop[20, 20, 2] > 50
-        return Pose(joints, 1, joints, np.full(33, peak, np.float32))
+        return Pose(joints, float(crop[20, 20, 2] > 50), joints, np.full(33, peak, np.float32))
 
     estimator: Any = SimpleNamespace(pose=pose)
     finder = Finder.of(np.dstack([x, y, np.ones(GRID)]).clip(max=255).astype(np.uint8), estimator)
-    return with_second_look(keyframe_of(*people), lambda *_: [forearm] * 3, finder).detections[0]
+    return SecondLook(lambda *_: [forearm] * 3)(keyframe_of(*people), finder).detections[0]
 
 
 @pytest.mark.parametrize("limb", [LEFT_ARM, LEFT_LEG], ids=["arm", "leg"])
@@ -124,7 +123,7 @@ def test_missing_joints_must_be_distinct_fit_the_head_and_be_nobody_elses() -> N
 def test_the_joints_of_somebody_distant_give_way_to_those_that_fill_the_outline(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("motionveil.analysis.isolation.is_distant", lambda *_: True)
+    monkeypatch.setattr("motionveil.analysis.poses.is_distant", lambda *_: True)
     squeezed = true_joints()
     squeezed[BODY, 1] = 20 + 0.6 * squeezed[BODY, 1]
     found = looked_at(person := replace(body([]), keypoints=squeezed))

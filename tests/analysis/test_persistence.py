@@ -75,6 +75,15 @@ def test_joints_do_not_come_and_go(found: str, kept: str) -> None:
     assert "".join(".j"[each.detections[0].has_joints] for each in smoothed(keyframes, Tuning())) == kept
 
 
+@pytest.mark.parametrize("distance", [10, 150])
+def test_joints_that_are_lost_beside_somebody_else_count_less_against_the_others(distance: int) -> None:
+    (whole := walker()).cells[90:] = LEG
+    other = replace(whole.shifted(distance, 0), track=9, number=9)
+    keyframes = keyframes_of([replace(whole, keypoints=whole.keypoints if n % 7 < 2 else None) for n in range(30)])
+    both = (replace(each, detections=(*each.detections, other)) for each in keyframes)
+    assert [*persistent(both, Tuning())][15].detections[0].has_joints == (distance == 10)
+
+
 def test_joints_move_only_with_their_body() -> None:
     assert not any(each.has_joints for each in decided([walker(shift=-20 * (n % 2)) for n in range(20)]))
     assert all(each.has_joints for each in decided([walker(left=20 * (n % 2)) for n in range(20)]))

@@ -8,7 +8,7 @@ import pytest
 from motionveil.analysis.votes import voted
 from motionveil.rendering.cover import cells_of
 from motionveil.scene.frames import Subject
-from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, SHOULDER, VISIBLE, WRIST, Head
+from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
 
 from .test_persistence import walker
@@ -77,6 +77,14 @@ def test_an_arm_that_is_somewhere_else_each_time_is_not_drawn() -> None:
         each.keypoints[[ELBOW, WRIST], :2] = each.keypoints[SHOULDER, :2] + [way, 2 * way]
     assert np.array(at_rest(people)[7].keypoints)[WRIST, 2] < VISIBLE
     assert np.array(at_rest(people, changes=True)[7].keypoints)[WRIST, 2] >= VISIBLE
+
+
+def test_a_leg_at_rest_stays_although_both_joints_and_silhouette_lose_it_for_a_moment() -> None:
+    keypoints, cells = np.array(walker().keypoints), walker().cells.copy()
+    keypoints[KNEE : BODY.stop : 2] = keypoints[KNEE + 1 : BODY.stop : 2]
+    cells[100 - walker().top :, : 78 - walker().left] = FRINGE
+    person = at_rest([*[walker()] * 9, *[replace(walker(), keypoints=keypoints, cells=cells)] * 3, *[walker()] * 9])[10]
+    assert np.array(person.keypoints)[ANKLE, 0] == pytest.approx(55, abs=2)
 
 
 def with_head(x: float, radius: float = 12, eyes: float = 1) -> Detection:

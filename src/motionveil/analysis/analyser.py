@@ -25,7 +25,6 @@ from .exposure import brightened, gain_of
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
-from .isolation import with_second_look
 from .keyframes import (
     Change,
     Frame,
@@ -43,6 +42,7 @@ from .opinion import Opinion
 from .ownership import reassigned, with_pieces
 from .people import PeopleFinder, joined_at_seam
 from .plausibility import has_face
+from .poses import SecondLook
 from .propagation import Propagation
 from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
 from .smoothing import smoothed
@@ -93,11 +93,11 @@ class Analyser:
             yield from self._at_first_look(frames_of(clips, self.tuning))
             return
         (frames, copies), classifier = fork(frames_of(clips, self.tuning)), self.people.classifier
-        propagated = Propagation(classifier.contour, self.tuning)
+        propagated, with_second_look = Propagation(classifier.contour, self.tuning), SecondLook(classifier.probe)
         for keyframe in self._at_first_look(frames):
             finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
-            yield with_second_look(exact, classifier.probe, finder)
+            yield with_second_look(exact, finder)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)

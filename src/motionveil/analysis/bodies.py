@@ -117,7 +117,7 @@ def _with_body(people: list[Detection], joints: Float32Array, mask: Mask) -> lis
     for each in others:
         mask[slices(each.box)] &= ~each.silhouette
     head = faces[0] if faces else np.array(head_of_pose(joints[:, :3], reach_of(keypoints), size // 12), np.float32)
-    body = cropped(mask * _parts(keypoints, head, grid), whole(grid), _SCORE)
+    body = cropped(mask * parts_of(keypoints, head, grid), whole(grid), _SCORE)
     if any(is_close_up(each, grid) for each in pieces):  # DINOv2 has outlined these, and does it better
         return people
     if body is None or len(faces) > 1 or mask.sum() < 0.7 * size:  # where people touch, the pose network outlines both
@@ -132,7 +132,7 @@ def _share_in(person: Detection, mask: Mask) -> float:
     return float(mask[person.silhouette if person.silhouette.any() else person.cells > 0].mean())
 
 
-def _parts(keypoints: Float32Array, head: Float32Array, grid: tuple[int, int]) -> UInt8Array:
+def parts_of(keypoints: Float32Array, head: Float32Array, grid: tuple[int, int]) -> UInt8Array:
     """(rows, columns), the part whose bone is nearest to each cell."""
     bones, points = np.zeros(grid, np.uint8), np.rint(keypoints[:, :2]).astype(np.int32)
     cv2.fillConvexPoly(bones, points[TRUNK], 1 + BODY_PARTS.index("torso"))

@@ -179,6 +179,14 @@ class Finder:
         pose = self.estimator.pose(self.image, self._enlarged(square))
         return pose._replace(joints=np.column_stack([self._reduced(pose.joints[:, :3]), pose.joints[:, 3]]))
 
+    def pose_in(self, crop: UInt8Array, square: Square, *, in_mirror: bool) -> Pose:
+        """Like `pose`, given the `crop` of the square. The network errs differently in a mirror image."""
+        all_of_it = Square(np.full(2, ((size := len(crop)) - 1) / 2, np.float32), size)
+        pose = self.estimator.pose(cv2.flip(crop, 1) if in_mirror else crop, all_of_it)
+        x, y, depth, seen = (pose := pose.mirrored(size) if in_mirror else pose).joints.T
+        x, y = square.matrix(size) @ [x, y, np.ones_like(x)]
+        return pose._replace(joints=np.column_stack([x, y, depth * square.side / size, seen]).astype(np.float32))
+
     def faces(self, people: Sequence[Detection]) -> list[Float32Array]:
         """The landmarks (468, 3) of each large face."""
         size = np.array(self.image.shape[1::-1], np.float32)
@@ -260,7 +268,7 @@ class Finder:
     ) -> Iterator[tuple[Float32Array, Detection, float]]:
         """Yield joints (35, 4) that lie on somebody, and the results of `_refined`."""
         with_limbs = reduce(united, (each for each in others if may_be_limb(each, person)), person)
-        finder = self._focused_on(person, others)
+        finder = self.focused_on(person, others)
         for guess in guesses:
             for pose, square in finder._looks(guess):
                 if self._share_on(pose.joints[:33][pose.joints[:33, 3] >= VISIBLE], with_limbs) >= _FITTING:
@@ -277,7 +285,7 @@ class Finder:
             is_aligned = proposed.distance(square) < _ALIGNED
             yield from chain([(pose, square)], more) if is_aligned else chain(more, [(pose, square)])
 
-    def _focused_on(self, person: Detection, others: Sequence[Detection]) -> Finder:
+    def focused_on(self, person: Detection, others: Sequence[Detection]) -> Finder:
         """The finder for an image in which somebody's neighbours are faint. The pose network expects one person."""
         # For somebody who is seen only in part, it would make up the rest where the neighbours were.
         if not (shows_legs(person) and person.score >= _CLEAR and max(person.cells.shape) >= _LARGE * min(self.grid)):

@@ -36,10 +36,11 @@ from ..scene.keypoints import (
     with_sides_of,
 )
 from ..scene.motion import flow_at, is_small, shift_of
-from ..scene.scene import FRINGE, HEAD, Detection, Keyframe
+from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, shared_cells
 from .context import with_context
 from .following import followed
 from .heads import FACE_SIZE
+from .landmarks import shows_legs
 from .plausibility import has_face, share_beyond_bones, share_under, with_covered, within_frame, without_joints
 from .tuning import INSTANT, NOISE, Tuning
 
@@ -176,7 +177,11 @@ def _slip(points: Float32Array, last: Float32Array, shift: Float32Array, keyfram
 
 def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:
     if (keypoints := now.person.keypoints) is None or not now.person.has_joints:
-        return _MISSED
+        # Whoever passes somebody else loses their joints, however true these were.
+        is_passing = shows_legs(now.person) and any(
+            shared_cells(now.person, each) for each in now.others if each.number
+        )
+        return _MISSED / 4 if is_passing else _MISSED
     steadiness = _ALONE
     if last and last.person.keypoints is not None and last.person.has_joints:
         shoulders = keypoints[:ELBOW, :2], last.person.keypoints[:ELBOW, :2]

@@ -117,14 +117,14 @@ def with_outstanding_head(person: Detection) -> Detection:
 
 def _in_one_piece(person: Detection) -> Detection:
     """A head sits on its shoulders."""
-    return without_joints(person) if _neck_of(person) > _NECK else person
+    return without_joints(person) if has_loose_head(person) else person
 
 
 def with_fitting_joints(keyframe: Keyframe) -> Keyframe:
     """Once smoothing has put heads in their places, joints that do not lead to them are covered, but not drawn."""
 
     def checked(person: Detection) -> Detection:
-        if _neck_of(person) <= _NECK:
+        if not has_loose_head(person):
             return person
         hands = np.array(person.keypoints)
         hands[BODY] = 0
@@ -162,11 +162,11 @@ def corrected(person: Detection, keypoints: Float32Array, grid: tuple[int, int])
     return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
 
 
-def _neck_of(person: Detection) -> float:
-    """The distance from a head to between its shoulders, in its radii; 0 unless both are known."""
+def has_loose_head(person: Detection) -> bool:
+    """Whether a head is too far from its shoulders, if both are known."""
     if person.keypoints is None or person.head is None or not person.has_joints:
-        return 0.0
-    return float(np.linalg.norm(person.keypoints[SHOULDER:ELBOW, :2].mean(0) - person.head[:2]) / person.head[2])
+        return False
+    return bool(np.linalg.norm(person.keypoints[SHOULDER:ELBOW, :2].mean(0) - person.head[:2]) > _NECK * person.head[2])
 
 
 def _with_free_face(person: Detection) -> Detection:

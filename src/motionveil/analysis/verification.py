@@ -12,7 +12,7 @@ from functools import cache
 import numpy as np
 
 from .._core.types import Float32Array, UInt8Array
-from ..networks.landmarks import Square
+from ..networks.landmarks import POSE_PIXELS, Square
 from ..networks.probes import Probe
 from ..scene.keypoints import ELBOW, FAINT, HANDS, HIP, VISIBLE, WRIST, Head, reach_of, unit
 from ..scene.scene import PERSON, Detection
@@ -30,13 +30,12 @@ _BETTER, _MISSED = 1.0, 2.5  # logits from which one replaces an unlikely one, a
 _HINT, _FOUND = 0.15, 0.75  # the least of those confidences, and what it then becomes
 _APART = 0.45  # upper arms from which two joints are not the same
 _SIDES = 9.0, 6.5  # of the squares for other poses, in upper arms
+Prober = Callable[[Probe, UInt8Array], list[float]]  # see `PersonClassifier.probe`
 _Look = Callable[[Probe, Square], list[float]]
 
 
-def verified(
-    found: Sequence[Detection], probe: Callable[[Probe, UInt8Array], list[float]], finder: Finder
-) -> list[Detection]:
-    """The detections of a frame after a look at heads and forearms. probe: see `PersonClassifier.probe`."""
+def verified(found: Sequence[Detection], probe: Prober, finder: Finder) -> list[Detection]:
+    """The detections of a frame after a look at heads and forearms."""
 
     def look(name: Probe, square: Square) -> list[float]:
         return probe(name, finder.crop(square, CROP))
@@ -99,11 +98,9 @@ def _is_in_frame(arm: Float32Array, finder: Finder) -> bool:
 
 def _other_poses(joints: Float32Array, finder: Finder) -> list[Float32Array]:
     """The joints (22, 4) of the same body in a mirror, and from nearer. The pose network errs differently there."""
-    mirror, (last, flip) = replace(finder, image=finder.image[:, ::-1].copy()), (finder.grid[1] - 1, (-1, 1, 1, 1))
     whole, near = (square_of_body(joints, side) for side in _SIDES)
-    squares = (Square(np.array([last - x, y], np.float32), side, -angle) for (x, y), side, angle in (whole, near))
-    mirrored = (body_of(mirror.pose(each).joints) * flip + (last, 0, 0, 0) for each in squares)
-    return [np.asarray(each, np.float32) for each in (*mirrored, body_of(finder.pose(near).joints))]
+    mirrored = (finder.pose_in(finder.crop(each, POSE_PIXELS), each, in_mirror=True) for each in (whole, near))
+    return [body_of(each.joints) for each in (*mirrored, finder.pose(near))]
 
 
 def _arms_at(shoulder: Float32Array, poses: Iterable[Float32Array], reach: float) -> Iterator[Float32Array]:

@@ -12,6 +12,8 @@ from .._core.types import Float32Array, UInt8Array
 from .engine import FileSource, InferenceNetwork, load_network
 from .weights import ASSETS
 
+POSE_PIXELS = 256  # along a side of what the pose network sees
+
 
 class Square(NamedTuple):
     """A square in which something is upright: its centre (x, y) and side in pixels, and its clockwise angle."""
@@ -53,16 +55,23 @@ class Pose(NamedTuple):
     silhouette: Float32Array
     peaks: Float32Array
 
+    def mirrored(self, width: int) -> Pose:
+        """The same body in the mirror image of a picture that is so many pixels wide."""
+        order = np.r_[0, 4:7, 1:4, 7 + (np.arange(26) ^ 1), 33, 34]  # exchanges left and right
+        joints = self.joints[order]
+        joints[:, 0] = width - 1 - joints[:, 0]
+        return Pose(joints, self.confidence, self.silhouette[:, ::-1], self.peaks[order[:33]])
+
 
 class LandmarkEstimator:
     """Finds landmarks in squares of images (H, W, 3) uint8 RGB. Each network is loaded on first use."""
 
     def pose(self, image: UInt8Array, square: Square) -> Pose:
         """The body whose hips are in the middle of the square."""
-        raw, confidence, silhouette, heatmaps = self._pose(_crop(image, square, 256))
+        raw, confidence, silhouette, heatmaps = self._pose(_crop(image, square, POSE_PIXELS))
         raw = raw.reshape(-1, 5)[:35].copy()
         raw[:33, :2] = 4 * _on_peaks(raw[:33, :2] / np.float32(4), heatmaps[0])
-        joints = np.column_stack([_placed(raw, square, 256), _sigmoid(raw[:, 3])])
+        joints = np.column_stack([_placed(raw, square, POSE_PIXELS), _sigmoid(raw[:, 3])])
         x, y = np.rint(raw[:33, :2] / 4).astype(int).clip(0, len(heatmaps[0]) - 1).T
         return Pose(joints, confidence.item(), _sigmoid(silhouette[0, ..., 0]), _sigmoid(heatmaps[0, y, x, range(33)]))
 

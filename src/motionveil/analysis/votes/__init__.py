@@ -19,12 +19,11 @@ from .voters import is_drawn, with_voters
 def voted(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Yield keyframes whose limbs, outlines and heads are where most votes put them."""
     for keyframe, voters in with_voters(keyframes):
-        grid, people = keyframe.grid, []
-        found = [with_calm_limbs(each, voters, grid) if each.has_joints else each for each in keyframe.detections]
-        covered = union(found, grid)
-        for person in found:
-            if is_drawn(person):
-                person = person if is_small(person) else with_calm_outline(person, voters, covered)
-                person = with_calm_head(person, voters, grid)
-            people.append(person)
+        grid, people, covered = keyframe.grid, [], union(keyframe.detections, keyframe.grid)
+        for person in keyframe.detections:
+            # Outlines come first, as they weigh the votes for legs.
+            if is_drawn(person) and not is_small(person):
+                person = with_calm_outline(person, voters, covered)
+            person = with_calm_limbs(person, voters, grid) if person.has_joints else person
+            people.append(with_calm_head(person, voters, grid) if is_drawn(person) else person)
         yield replace(keyframe, detections=tuple(people), unexplained=None)

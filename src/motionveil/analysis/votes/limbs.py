@@ -24,7 +24,7 @@ from ...scene.keypoints import (
     reach_of,
     with_sides_of,
 )
-from ...scene.scene import FRINGE, Detection, cropped, united, whole
+from ...scene.scene import FRINGE, UNSEEN, Detection, cropped, united, whole
 from ..bodies import TRUNK
 from .voters import Voter
 
@@ -40,7 +40,7 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
     own, former = np.array(person.keypoints), np.zeros(grid, np.uint8)
     keypoints, reach = own.copy(), reach_of(own)
     votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
-    distances = imaging.distance_transform(~person.silhouette).clip(max=9_999)
+    distances = imaging.distance_transform(~(person.silhouette | (person.cells > UNSEEN))).clip(max=9_999)
     for joints in (TRUNK, *LIMBS):
         points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
         logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)

@@ -1,0 +1,123 @@
+"""The second look with the real pose network, at a real person whose first pose is spoilt."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+from scripts.fidelity import frames_at
+
+from motionveil.analysis.analyser import Analyser
+from motionveil.analysis.landmarks import Finder
+from motionveil.analysis.people import PeopleFinder
+from motionveil.analysis.poses import SecondLook
+from motionveil.analysis.poses.adoption import completed_by, with_former
+from motionveil.analysis.poses.looks import JOINTS, SIDE, look_at
+from motionveil.analysis.squares import square_of_body
+from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.scene.keypoints import ANKLE, BODY, KNEE, reach_of, with_sides_of
+from motionveil.scene.scene import FRINGE, Detection, Keyframe, cropped, whole
+
+Seen = tuple[Detection, Finder]
+
+
+@pytest.fixture(scope="module")
+def seen(data_dir: Path) -> Seen:
+    """Somebody who stands in plain view, with room around them."""
+    frame = frames_at(data_dir / "clips" / "ta_chi.mp4", [209])[209]
+    frame, estimator = np.pad(frame, ((len(frame) // 5,) * 2, (0, 0), (0, 0)), "edge"), LandmarkEstimator()
+    person = max(Analyser(PeopleFinder(), estimator).detect(frame), key=lambda each: each.cells.size)
+    return person, Finder.of(frame, estimator)
+
+
+def looked_at(finder: Finder, *people: Detection) -> Detection:
+    keyframe = Keyframe(0, (0.0,), None, np.zeros(finder.grid, bool), people)
+    return SecondLook(lambda *_: [3.0] * 3)(keyframe, finder).detections[0]
+
+
+def error(found: Detection, truth: np.ndarray) -> float:
+    """The mean distance of the main joints, in upper arms."""
+    offsets = (with_sides_of(np.array(found.keypoints), truth) - truth)[JOINTS, :2]
+    return float(np.linalg.norm(offsets, axis=1).mean()) / reach_of(truth)
+
+
+def folded(person: Detection) -> Detection:
+    """Somebody without shins, whose joints are squeezed into the rest."""
+    keypoints, cells = np.array(person.keypoints), person.cells.copy()
+    cells[int(keypoints[KNEE, 1]) - person.top :] = 0
+    keypoints[BODY, 1] += 0.3 * (keypoints[0, 1] - keypoints[BODY, 1])
+    return replace(person, keypoints=keypoints, cells=cells)
+
+
+def ankle_of(person: Detection) -> tuple[int, int, int, int]:
+    x, y = np.array(person.keypoints)[ANKLE, :2].astype(int).tolist()
+    return x, y, x + 1, y + 1
+
+
+def test_a_look_in_the_mirror_has_the_same_sides_and_silhouette(seen: Seen) -> None:
+    square = square_of_body(np.array(seen[0].keypoints), SIDE)
+    one, two = (look_at(square, seen[1], in_mirror=each) for each in (False, True))
+    offsets = abs(one.pose.joints - two.pose.joints)[:33, :2] / reach_of(one.keypoints)
+    assert offsets.max() < 0.6
+    assert offsets[:11].max() < 0.15
+    assert (one.silhouette & two.silhouette).sum() > 0.9 * one.silhouette.sum()
+
+
+def test_a_true_pose_stays(seen: Seen) -> None:
+    assert looked_at(seen[1], seen[0]) is seen[0]
+
+
+def test_a_folded_body_gets_its_joints_and_shins_back_and_loses_no_cover(seen: Seen) -> None:
+    (person, finder), truth = seen, np.array(seen[0].keypoints)
+    found = looked_at(finder, wrong := folded(person))
+    assert error(found, truth) < 0.15 < 0.3 < error(wrong, truth)
+    assert found.silhouette_in(ankle_of(person))
+    assert found.doubted is wrong.keypoints
+    assert found.head is wrong.head
+    assert found.within(wrong.box)[wrong.cells > 0].all()
+
+
+def test_nobody_gains_cells_in_the_margin_of_a_neighbour(seen: Seen) -> None:
+    (person, finder), ankle = seen, ankle_of(seen[0])
+    look = look_at(square_of_body(np.array(person.keypoints), SIDE), finder)
+    neighbour = Detection(ankle[0] + 4, ankle[1], np.full((9, 9), FRINGE, np.uint8), 0.9)
+    assert not completed_by(look, folded(person), [neighbour]).within(ankle)
+
+
+def test_new_joints_must_lead_to_a_confirmed_face(seen: Seen) -> None:
+    face = np.array([20, 20, 9, 0, 1, 0, 0, -1, 0.5, 0], np.float32)
+    assert not looked_at(seen[1], replace(folded(seen[0]), head=face)).silhouette_in(ankle_of(seen[0]))
+
+
+def test_of_two_former_poses_the_likelier_stays_covered_as_limbs(seen: Seen) -> None:
+    former = replace(folded(seen[0]), doubted=np.array(seen[0].keypoints))
+    found = with_former(folded(seen[0]), former, seen[1].grid)
+    assert found.doubted is former.keypoints
+    assert found.within(ankle_of(seen[0])) == FRINGE
+
+
+def turned(seen: Seen, degrees: float) -> tuple[Detection, Finder, np.ndarray]:
+    """The same picture at an angle: somebody uncertain without landmarks, its finder, and the true keypoints."""
+    (person, finder), truth = seen, np.array(seen[0].keypoints)
+    matrix = cv2.getRotationMatrix2D(truth[JOINTS, :2].mean(0).tolist(), degrees, 0.9)
+    cells = cv2.warpAffine(person.within(whole(finder.grid)), matrix, finder.grid[::-1], flags=cv2.INTER_NEAREST)
+    truth[:, :2] = truth[:, :2] @ matrix[:, :2].T + matrix[:, 2]
+    assert (shape := cropped(cells, whole(finder.grid), 0.45))
+    return shape, Finder.of(cv2.warpAffine(finder.picture, matrix, finder.grid[::-1]), finder.estimator), truth
+
+
+@pytest.mark.parametrize("degrees", [55, 130, 250])
+def test_whoever_tumbles_gets_their_joints(seen: Seen, degrees: int) -> None:
+    person, finder, truth = turned(seen, degrees)
+    assert error(looked_at(finder, person), truth) < 0.2
+
+
+def test_a_shape_without_a_body_gets_no_joints_and_fewer_searches(seen: Seen, monkeypatch: pytest.MonkeyPatch) -> None:
+    person, finder, _ = turned(seen, 90)
+    assert looked_at(replace(finder, image=np.full_like(finder.image, 128)), person) is person
+    searches, second_look = list[int](), SecondLook(lambda *_: [])
+    monkeypatch.setattr("motionveil.analysis.poses.at_any_angle", lambda *_: searches.append(index))
+    for index in range(13):
+        second_look(Keyframe(index, (index / 5,), None, np.zeros(finder.grid, bool), (person,)), finder)
+    assert searches == [0, 1, 2, 3, 4, 8, 12]
