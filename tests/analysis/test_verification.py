@@ -18,7 +18,7 @@ from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.persistence import bridged, unblinking
 from motionveil.analysis.smoothing import smoothed
-from motionveil.analysis.squares import square_of_bust, square_of_forearm
+from motionveil.analysis.squares import square_of_body, square_of_bust, square_of_forearm
 from motionveil.analysis.tuning import Tuning
 from motionveil.analysis.verification import verified
 from motionveil.networks.landmarks import LandmarkEstimator, Pose, Square
@@ -51,9 +51,11 @@ def judged(
 
     def pose(seen: np.ndarray, square: Square) -> Pose:
         joints = np.zeros((35, 4), np.float32)
-        if other is not None and seen[0, -1].any():
-            assert square.centre[0] == pytest.approx(GRID[1] - 1 - other[HIP : HIP + 2, 0].mean())
-            joints[11:33] = other[BODY][:, [0, 1, 3, 2]] * (-1, 1, 1, 1) + (GRID[1] - 1, 0, 0, 0)
+        if other is not None and seen[:, len(seen) // 2 :].any():
+            matrix = square_of_body(np.array(person.keypoints), 9).matrix(len(seen))
+            joints[11:33] = other[BODY][:, [0, 1, 3, 2]]
+            joints[:, :2] = np.linalg.solve(matrix[:, :2], (joints[:, :2] - matrix[:, 2]).T).T
+            joints[:, 0] = len(seen) - 1 - joints[:, 0]
         return Pose(joints, 1, joints, joints)
 
     estimator: Any = SimpleNamespace(pose=pose)

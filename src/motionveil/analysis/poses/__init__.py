@@ -1,4 +1,4 @@
-"""A second look at each body, once it is tracked and outlined. Whatever it moves stays covered, see `corrected`."""
+"""A second look at each body, once it is tracked and outlined. Whatever it moves stays covered, see `adoption`."""
 
 from __future__ import annotations
 

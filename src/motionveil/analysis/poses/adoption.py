@@ -9,11 +9,7 @@ import numpy as np
 
 from ... import imaging
 from ..._core.types import BODY_PARTS
-from ...scene.keypoints import (
-    BODY,
-    Head,
-    reach_of,
-)
+from ...scene.keypoints import BODY, Head, reach_of
 from ...scene.scene import HEAD, Detection, cropped, union, united, whole
 from ..bodies import parts_of
 from ..heads import head_of_pose, with_head

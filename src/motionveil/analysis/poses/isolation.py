@@ -8,16 +8,7 @@ import cv2
 import numpy as np
 
 from ..._core.types import Float32Array
-from ...scene.keypoints import (
-    HANDS,
-    HEEL,
-    HIP,
-    KNEE,
-    LIMBS,
-    VISIBLE,
-    reach_of,
-    with_sides_of,
-)
+from ...scene.keypoints import HANDS, HEEL, HIP, KNEE, LIMBS, VISIBLE, reach_of, with_sides_of
 from ...scene.scene import HEAD, Detection
 from ..bodies import TRUNK
 from ..heads import is_at_head
