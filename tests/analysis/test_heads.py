@@ -1,9 +1,15 @@
-"""The turn of a head."""
+"""The size and the turn of a head."""
 
+from pathlib import Path
+
+import cv2
 import numpy as np
 import pytest
 
-from motionveil.analysis.heads import head_of_pose
+from motionveil.analysis.heads import head_of_face, head_of_pose
+from motionveil.analysis.landmarks import Finder
+from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.rendering.heads import TALL
 
 
 @pytest.mark.parametrize("degrees", [0, 45, 85, 95, 180, -90])
@@ -14,3 +20,17 @@ def test_a_head_turns_with_its_joints_and_does_not_flip_in_profile(degrees: int)
     joints[[7, 8, 11, 12], 0] = np.array([7, -7, 18, -18]) * cosine
     head = head_of_pose(joints, 26, 500)
     assert head.ahead_x * sine - head.ahead_z * cosine > np.cos(np.radians(15))
+
+
+@pytest.mark.data
+def test_the_head_of_a_face_reaches_from_the_chin_to_the_hair(data_dir: Path) -> None:
+    estimator, errors = LandmarkEstimator(), []
+    for path in sorted((data_dir / "parts" / "images").iterdir())[:30]:
+        top = np.s_[:300, 125:425]
+        photo = np.array(cv2.imread(str(path), cv2.IMREAD_COLOR_RGB))[top].copy()
+        labels = np.array(cv2.imread(str(data_dir / "parts" / "labels" / f"{path.stem}.png"), 0))[top]
+        for face in Finder.of(photo, estimator).faces([])[:1]:
+            head, crown = head_of_face(face), (labels == 1).any(1).argmax()
+            errors.append(np.array([head.y - crown, face[:, 1].max() - head.y]) / head.radius - TALL)
+    assert len(errors) > 20
+    assert abs(np.median(errors, 0)).max() < 0.3

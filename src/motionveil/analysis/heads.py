@@ -67,7 +67,7 @@ def head_of_profile(points: Float32Array, radius: float) -> Head:
 
 
 def head_of_face(face: Float32Array) -> Head:
-    """A head from the landmarks (468, 3) of its face."""
+    """A head from the landmarks (468, 3) of its face. Skull and hair reach well above and behind these."""
 
     def distance(one: int, two: int) -> float:
         return float(np.linalg.norm(face[one] - face[two]))
@@ -76,6 +76,7 @@ def head_of_face(face: Float32Array) -> Head:
     lids = (distance(159, 145) / distance(33, 133) + distance(386, 374) / distance(362, 263)) / 2
     # The network never quite closes the lids. The ranges are narrow, so that the resting shape of a face is lost.
     eyes, mouth = np.interp(lids, (0.19, 0.28), (0, 0.99)), np.interp(distance(13, 14) / width, (0.02, 0.22), (0, 1))
-    centre, ahead = ((face[454] + face[234]) / 2 - 0.06 * width * down)[:2], unit(np.cross(down, right))
+    ahead = unit(np.cross(down, right))
+    centre = ((face[454] + face[234]) / 2 - width * (0.14 * down + 0.07 * ahead))[:2]
     ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway
-    return Head(*np.r_[centre, 0.56 * width, unit(down[:2]), unit(ahead), eyes, mouth].tolist())
+    return Head(*np.r_[centre, 0.63 * width, unit(down[:2]), unit(ahead), eyes, mouth].tolist())
