@@ -14,31 +14,14 @@ import numpy as np
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..imaging import distance_transform
 from ..scene.keypoints import (
-    ANKLE,
-    BODY,
-    ELBOW,
     FINGERS,
-    HANDS,
-    HEEL,
-    HIP,
-    INDEX,
-    KEYPOINTS,
-    KNEE,
-    PINKY,
-    SHAPED,
-    SHOULDER,
-    THUMB,
-    TOE,
-    VISIBLE,
-    WRIST,
     Head,
-    reach_of,
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
 from .cloth import Cloth, Waist
-from .hands import Mitten, as_points, guessed_forearm, in_sleeve, merging, tubes_of
-from .heads import HAIR, SKIN, Heads
+from .hands import as_points, guessed_forearm, in_sleeve, merging, tubes_of
+from .heads import HAIR, SKIN, Heads, skull_of
 from .layers import (
     Colour,
     Layer,
@@ -53,15 +36,15 @@ from .layers import (
     slopes,
     with_shadows,
 )
-from .outlines import add_trunk, fitted_to_head, in_one_piece, missed_limbs, rounded
-from .trousers import add_seam, add_trousers, part_legs
+from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, rounded
+from .posture import LEG_ROOM, Posture, Side, posture_of
+from .trousers import add_seam, add_shoe, add_trousers, part_legs
 from .tubes import Ball, outline, solid
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
 WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
 TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
-_SHOES = (48, 44, 44)
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
@@ -70,13 +53,9 @@ _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
 _CALM = 0.06  # more of it for a wholly vague shape without a head, relative to the root of its area
 _CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
-_FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
-_BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
-_BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
-_FREE = 0.3  # share of an upper arm that the body leaves to the sleeve that is drawn over it
+_TRUNK = 2.0  # least length of a top whose hem was not seen, in lengths of an upper arm
 _LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it must stand out
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
-_LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the most that a silhouette adds to these
 
 
 class Outfit(NamedTuple):
@@ -86,75 +65,13 @@ class Outfit(NamedTuple):
     trousers: Colour
 
 
-class _Side(NamedTuple):
-    """The limbs on one side.
-
-    Attributes:
-        arm: Shoulder, elbow, wrist and knuckles.
-        mitten: What is drawn if there is no hand.
-        opacity: Of the arm; 0 if it was not seen.
-        hand: Its keypoints (21, 4); None if it was not seen.
-        leg: Hip, knee, ankle, heel and toe.
-        seen: How many of them were seen, from the hip.
-        hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
-        sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
-        nearness: From 0 to 1, how clearly it is nearer than the middle of the shoulders.
-    """
-
-    arm: list[complex]
-    mitten: Mitten
-    opacity: float
-    hand: Float32Array | None
-    leg: list[complex]
-    seen: int
-    hidden: float
-    sleeve: float
-    nearness: float
-
-    @property
-    def sleeve_ends(self) -> tuple[complex, complex]:
-        """The ends of the part of an upper arm that is drawn with the body. Without a forearm, that is all of it."""
-        return self.arm[0], self.arm[1] + _FREE * self.opacity * (self.arm[0] - self.arm[1])
-
-
-class _Pose(NamedTuple):
-    """sides: the farther first; none without joints. reach: see `reach_of`. others: see `layers_of`."""
-
-    sides: list[_Side]
-    reach: float
-    head: Head | None
-    others: Sequence[Head]
-    hands: Sequence[Float32Array]
-
-    @property
-    def spine(self) -> tuple[complex, complex]:
-        """The middle of the shoulders, and that of the hips."""
-        return sum(each.arm[0] for each in self.sides) / 2, sum(each.leg[0] for each in self.sides) / 2
-
-    @property
-    def missing_parts(self) -> list[int]:
-        """The limbs of which joints show fewer than two. Nobody has a third."""
-        one, two = self.sides
-        lacks_leg = min(one.seen, two.seen) < 3 or abs(one.leg[2] - two.leg[2]) < _LEG_ROOM[1] * self.reach
-        return [_HAND, _ARM] * int(min(one.opacity, two.opacity) <= 0.5) + [_LEG] * lacks_leg
-
-    def stroke(self, points: Sequence[complex], radii: Sequence[float], value: Colour | float = 255) -> Stroke:
-        """A stroke whose radii are given in lengths of an upper arm."""
-        return Stroke(points, [self.reach * each for each in radii], value)
-
-
 def layers_of(
     person: Silhouette, others: Sequence[Head], outfit: Outfit, cloth: Cloth, heads: Heads, scale: float
 ) -> Iterator[Layer]:
     """Draw a figure from back to front, for a picture with `scale` pixels per cell. others: heads behind it."""
-    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
-    order = sorted((0, 1), key=lambda side: -keypoints[[WRIST + side, KNEE + side], 3].sum())
-    sides, reach = [_side(keypoints, side) for side in order], reach_of(keypoints)
-    if all(each.seen < 3 for each in sides):  # without any foot, the pose network makes up knees
-        sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
-    head = _distant_head(person, cloth.waist) if person.head is None else Head(*person.head.tolist())
-    hands = [each.hand for each in sides if each.hand is not None]
-    pose = _Pose(sides if keypoints[BODY, 2].max() >= VISIBLE else [], reach, head, others, hands)
+    head = _distant_head(person, cloth.waist) if person.head is None else skull_of(Head(*person.head.tolist()))
+    pose = posture_of(person, head, others)
+    sides, reach = pose.limbs, pose.reach
     layers = [body := _body(person, pose, outfit, cloth, scale)]
     skull = None
     if head is not None:
@@ -182,30 +99,7 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
     return Head(float(x), float(rows[0] + person.box[1] + 0.05 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
 
 
-def _side(keypoints: Float32Array, side: int) -> _Side:
-    at, seen, hand = as_points(keypoints[BODY][side::2]), keypoints[BODY][side::2, 2].tolist(), keypoints[HANDS[side]]
-    has_hand, reach = bool(hand[0, 2] >= VISIBLE), reach_of(keypoints)
-    knuckles, shaped = (at[PINKY // 2] + at[INDEX // 2]) / 2, float(has_hand)
-    mitten = Mitten.of(at[ELBOW // 2], at[WRIST // 2], knuckles, at[THUMB // 2], reach)
-    if has_hand and seen[WRIST // 2] >= VISIBLE and hand[0, 2] < SHAPED:
-        hand = mitten.opened(hand, shaped := float(np.interp(hand[0, 2], (VISIBLE, SHAPED), (0, 1))))
-    wrist, joints = complex(*hand[0, :2]) if has_hand else at[WRIST // 2], (HIP, KNEE, ANKLE, HEEL, TOE)
-    arm = [at[SHOULDER // 2], at[ELBOW // 2], wrist, knuckles]
-    # Arms fade, so that none appears at once.
-    opacity = float(any(seen)) if has_hand else min(max(4 * (seen[WRIST // 2] - VISIBLE + 0.1), 0.0), 1.0)
-    opacity *= abs(wrist - arm[0]) < _SPAN * reach  # or else the hand is somebody else's
-    # Hands are found more reliably than elbows. If a forearm is too long, the elbow gives way.
-    arm[1] += ((arm[0] + wrist) / 2 - arm[1]) * min(max(abs(wrist - arm[1]) / reach - _FOREARM, 0.0), 1.0)
-    count = next((index for index, joint in enumerate(joints[:3]) if seen[joint // 2] < VISIBLE), len(joints))
-    depth = (keypoints[WRIST + side, 3] - keypoints[SHOULDER:ELBOW, 3].mean()) / reach
-    leg, hidden = [at[each // 2] for each in joints], (1 - shaped) * float(np.interp(depth, _BEHIND, (0, 1)))
-    sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
-    lead = (keypoints[SHOULDER:ELBOW, 3].mean() - keypoints[[SHOULDER + side, ELBOW + side], 3].max()) / reach
-    nearness = float(np.interp(lead, _BEFORE, (0, 1)))
-    return _Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness)
-
-
-def _sleeve(side: _Side, reach: float, head: Layer | None, top: Colour, cloth: Cloth, scale: float) -> Layer:
+def _sleeve(side: Side, reach: float, head: Layer | None, top: Colour, cloth: Cloth, scale: float) -> Layer:
     """A long sleeve that grows out of the shoulder. A bare forearm would flash whenever it is found or lost."""
     shoulder, elbow, wrist, _ = side.arm
     # What a forearm lacks of its length points at the camera.
@@ -223,7 +117,7 @@ def _sleeve(side: _Side, reach: float, head: Layer | None, top: Colour, cloth: C
     return layer._replace(pixels=pixels, opacity=side.opacity, fading=fading)
 
 
-def _hand(side: _Side, reach: float, scale: float) -> Layer:
+def _hand(side: Side, reach: float, scale: float) -> Layer:
     """The hand and wrist that come out of a sleeve."""
     _, elbow, wrist, _ = side.arm
     cuff = wrist + 0.18 * (elbow - wrist)
@@ -246,7 +140,7 @@ def _is_head_alone(person: Silhouette) -> bool:
     return bool(has_values(person.parts, (0, *HEAD)).all())
 
 
-def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: float) -> Layer:
+def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale: float) -> Layer:
     """The silhouette without what is drawn over it."""
     corner = complex(*person.box[:2])
     window = Window.around(
@@ -273,6 +167,8 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, pose, outfit, window)
+        for side in (each for each in pose.sides if each.seen > 2):
+            add_shoe(colours, shape, side.leg[1:], pose.reach, window)
     elif _is_bare(person):
         bare = [_HAND, _ARM, *HEAD[1:]]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
@@ -308,7 +204,7 @@ def _body(person: Silhouette, pose: _Pose, outfit: Outfit, cloth: Cloth, scale: 
 
 
 def _without_head(
-    shape: UInt8Array, cells: UInt8Array, head: Head, pose: _Pose, window: Window, grid: tuple[int, int]
+    shape: UInt8Array, cells: UInt8Array, head: Head, pose: Posture, window: Window, grid: tuple[int, int]
 ) -> UInt8Array:
     """A mask (h, w) of a silhouette without what the drawn head replaces. cells: the mask of the parts of a head."""
     size = float(np.sqrt(shape.sum() / 255)) / window.scale
@@ -331,7 +227,7 @@ def _towards(hands: Sequence[Float32Array], head: Head, value: int) -> Iterator[
     return (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, value) for hand in hands)
 
 
-def _around_legs(pose: _Pose, grid: tuple[int, int]) -> Iterator[complex]:
+def _around_legs(pose: Posture, grid: tuple[int, int]) -> Iterator[complex]:
     """Points within a grid whose box contains the legs that were seen."""
     for joint in (each for side in pose.sides if side.seen > 2 for each in side.leg[1:]):
         for point in (joint + way * (0.2 + 0.2j) * pose.reach for way in (-1, 1)):
@@ -359,23 +255,25 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
     return above
 
 
-def _fitted(shape: UInt8Array, missing: UInt8Array, pose: _Pose, window: Window) -> UInt8Array:
+def _fitted(shape: UInt8Array, missing: UInt8Array, pose: Posture, window: Window) -> UInt8Array:
     """A silhouette that follows its bones: without bags, hair and forearms, and with a whole trunk and whole limbs.
 
-    missing: the mask of `_Pose.missing_parts`.
+    missing: the mask of `Posture.missing_parts`.
     """
     (neck, hips), stroke, reach = pose.spine, pose.stroke, pose.reach * window.scale
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
     room = [stroke(side.sleeve_ends, (0.23, 0.2) if side.opacity else (0.28, 0.26)) for side in pose.sides]
-    room += (stroke(side.leg, _LEG_ROOM if side.seen > 2 else (0.5, *[0.7] * 4)) for side in pose.sides)
+    room += (stroke(side.leg, LEG_ROOM if side.seen > 2 else (0.5, *[0.7] * 4)) for side in pose.sides)
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then, and the torso may go on
         room.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
-    trunk, forearms = window.mask(_trunk(pose)), window.mask(stroke(arm, (0.2, 0.35, 0.35, 0.45)) for arm in arms)
+    bend = bend_of_spine(shape, neck, hips, pose.reach, window)
+    trunk = window.mask(_trunk(pose, bend))
+    forearms = window.mask(stroke(arm, (0.2, 0.35, 0.35, 0.45)) for arm in arms)
     envelope = window.paint(trunk.copy(), room)
     rest = (shape > 127) & ((envelope | forearms) < 128)
     loose = missed_limbs(missing, rest, envelope, reach)
     # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
-    core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, 0.75)))
+    core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, bend, 0.75)))
     body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
     body = cv2.max(cv2.min(body, envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
@@ -386,14 +284,15 @@ def _fitted(shape: UInt8Array, missing: UInt8Array, pose: _Pose, window: Window)
     return window.paint(body, (stroke([inner, 0.8 * one + 0.2 * two, two], (0.18, 0.19, 0.19)) for one, two in sleeves))
 
 
-def _trunk(pose: _Pose, width: float = 1.0) -> Iterator[Stroke]:
-    """Yield the strokes of the widest trunk, or of one with a share of its width."""
+def _trunk(pose: Posture, bend: complex, width: float = 1.0) -> Iterator[Stroke]:
+    """Yield the strokes of the widest trunk, or of one with a share of its width. bend: see `bend_of_spine`."""
     (one, two), (neck, hips) = pose.sides, pose.spine
     yield pose.stroke([one.arm[0], 1.14 * neck - 0.14 * hips, two.arm[0]], [0.22 * width] * 3)
-    yield pose.stroke([0.8 * neck + 0.2 * hips, hips], [0.45 * width] * 2)
-    for side in pose.sides:
-        chest = 0.4 - 0.17 * side.opacity  # an arm that is drawn would leave a wing under its armpit
-        yield pose.stroke([0.8 * side.arm[0] + 0.2 * side.leg[0], side.leg[0]], (chest * width, 0.42 * width))
+    # An arm that is drawn would leave a wing under its armpit.
+    flanks = ((each.arm[0], each.leg[0], 0.4 - 0.17 * each.opacity, 0.42) for each in pose.sides)
+    for top, bottom, chest, seat in (*flanks, (neck, hips, 0.45, 0.45)):
+        points = [top + share * (bottom - top) + 4 * share * (1 - share) * bend for share in (0.2, 0.4, 0.6, 0.8, 1)]
+        yield pose.stroke(points, np.linspace(chest * width, seat * width, len(points)).tolist())
 
 
 def _hulls(shape: UInt8Array) -> UInt8Array:
@@ -404,8 +303,8 @@ def _hulls(shape: UInt8Array) -> UInt8Array:
     return shape
 
 
-def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> None:
-    """Paint trousers, shoes and sleeves onto a top."""
+def _dress(colours: UInt8Array, pose: Posture, outfit: Outfit, window: Window) -> None:
+    """Paint trousers and sleeves onto a top."""
     (neck, hips), strokes = pose.spine, list[Stroke]()
     if any(side.seen >= 2 for side in pose.sides):
         waist, down = 0.88 * hips + 0.12 * neck, pose.reach * direction(hips - neck)
@@ -415,9 +314,12 @@ def _dress(colours: UInt8Array, pose: _Pose, outfit: Outfit, window: Window) -> 
             colours, [waist - 0.8j * down, waist + 0.8j * down, neck + 0.8j * down, neck - 0.8j * down], outfit.top
         )
         for side in pose.sides:
-            hip, knee, ankle, *foot = side.leg
+            hip, knee, ankle = side.leg[:3]
             strokes.append(pose.stroke([0.8 * hip + 0.2 * knee, knee, ankle], (0.3, 0.28, 0.2), outfit.trousers))
-            strokes.append(pose.stroke(foot * (side.seen > 2), (0.2, 0.2), _SHOES))
+    else:  # the hips are a guess, but no top is longer than a trunk
+        down = pose.reach * direction(hips - neck)
+        hem = neck + down * max(_TRUNK, 1.05 * abs(hips - neck) / pose.reach)
+        window.fill(colours, hem + down * np.array([-3j, 3j, 9 + 9j, 9 - 9j]), outfit.trousers)
     strokes += (pose.stroke(each.sleeve_ends, (0.2, 0.2), outfit.top) for each in pose.sides if each.sleeve > 0.1)
     window.paint(colours, strokes)
     if all(side.seen > 2 for side in pose.sides):
@@ -460,7 +362,7 @@ def _hems(colours: UInt8Array, skin: UInt8Array, outfit: Outfit, size: float) ->
     return np.asarray(cv2.addWeighted(blurred(shadow, 0.8), -0.9, collar, -0.25, 255))
 
 
-def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> Float32Array:
+def _light(shape: UInt8Array, pose: Posture, cloth: Cloth, window: Window) -> Float32Array:
     """The brightness of an inflated shape, see `lit`."""
     rows, columns = (max(2, length // 2) for length in window.shape)
     half = Window(window.origin + (0.5 + 0.5j) / window.scale, window.scale / 2, (rows, columns))
@@ -476,7 +378,7 @@ def _light(shape: UInt8Array, pose: _Pose, cloth: Cloth, window: Window) -> Floa
     return np.asarray(cv2.resize(lit(-dx, -dy, 1.0) * shade, window.shape[::-1]))
 
 
-def _raised_limbs(pose: _Pose, window: Window) -> Float32Array:
+def _raised_limbs(pose: Posture, window: Window) -> Float32Array:
     """(h, w), from 0 to 1, how far the sleeves and the nearer leg stand out. They grow out of the trunk."""
     # Without a forearm, a sleeve stays flat and open. A round end would look like a breast.
     limbs = [

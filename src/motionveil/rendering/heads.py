@@ -31,7 +31,14 @@ _SHAPE: tuple[_Form, ...] = (
 )
 _EARS = tuple(((side * 0.85, 0.17, -0.03), (0.13, 0.26, 0.16), 0.15) for side in (-1, 1))
 _NOSE = ((0, 0.21, 0.97), (0.125, 0.26, 0.13), 0.5), ((0, 0.38, 0.99), (0.19, 0.1, 0.12), 0.0)
+_BACK = 0.22  # from the centre that landmarks give to that of a skull
 _FINE = 3  # radius in pixels from which ears and a nose can be seen
+
+
+def skull_of(head: Head) -> Head:
+    """A head around the middle of its skull. Networks see the ears on the cheeks, so that a profile would jut out."""
+    back = _BACK * head.radius
+    return head._replace(x=head.x - back * head.ahead_x, y=head.y - back * head.ahead_y)
 
 
 class Heads:

@@ -26,6 +26,7 @@ _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they 
 # root of its area, its share of the silhouette, and the share of it that may be a limb.
 _FAR, _SLENDER, _LARGE, _LIMB = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32), (0.4, 0.7)
 
+_HALF_TRUNK, _BEND = (0.3, 0.45), 0.3  # where a trunk in profile ends, and the most that it bends; in upper arms
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
 
@@ -101,6 +102,23 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     # A head that is too large would melt arms and legs.
     sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * area**0.5)
     return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
+
+
+def bend_of_spine(shape: UInt8Array, neck: complex, hips: complex, reach: float, window: Window) -> complex:
+    """How far the middle of a spine is from the straight line, in cells, by mean shift across a mask (h, w).
+
+    Joints do not show that a back is round or arched. A backpack bends nothing, as the straight trunk is filled.
+    """
+    across, bend = 1j * reach * direction(hips - neck), 0.0
+    offsets = np.linspace(-1, 1, 41)
+    pixels = (
+        neck + np.linspace(0.35, 0.65, 4)[:, None] * (hips - neck) + offsets * across - window.origin
+    ) * window.scale
+    section = cv2.remap(shape, pixels.real.astype(np.float32), pixels.imag.astype(np.float32), cv2.INTER_LINEAR).mean(0)
+    for _ in range(4):
+        weights = section * np.interp(abs(offsets - bend), _HALF_TRUNK, (1, 0))
+        bend = float(np.clip(weights @ offsets / (weights.sum() + 255), -_BEND, _BEND))
+    return bend * across
 
 
 def rounded(shape: UInt8Array, sigma: float) -> UInt8Array:

@@ -1,4 +1,4 @@
-"""Trousers with two legs, above all for those of whom only a silhouette is known."""
+"""Shoes, and trousers with two legs, above all for those of whom only a silhouette is known."""
 
 from __future__ import annotations
 
@@ -24,6 +24,8 @@ _FOOT = 0.38  # height of the higher ankle
 _SLANT = 1.05  # factor by which an upright leg is wider than it is thick
 _APART = 0.15, 0.35, 0.7, 1.0  # upper arms between two legs, over which they come to be side by side, and then part
 _SHADOW = 0.45  # darkness between the legs
+_SHOE, _SOLE = 0.2, 0.06  # the radius of a shoe and the height of its sole, in upper arms
+_LEATHER, _RUBBER = (66, 52, 46), (214, 210, 202)
 
 
 def add_trousers(
@@ -88,6 +90,22 @@ def add_seam(colours: UInt8Array, legs: Sequence[Sequence[complex]], reach: floa
     seam = window.mask([Stroke([0.65 * hips + 0.35 * knees, knees, ankles], [0.045 * reach] * 3, shade)])
     light = cv2.convertScaleAbs(blurred(seam, 0.05 * reach * window.scale), None, -1.5 * _SHADOW, 255)
     cv2.multiply(colours, cv2.merge([light] * 3), colours, 1 / 255)
+
+
+def add_shoe(colours: UInt8Array, shape: UInt8Array, leg: Sequence[complex], reach: float, window: Window) -> None:
+    """Paint a shoe into a picture (h, w, 3) of a mask (h, w). leg: knee, ankle, heel and toe.
+
+    With a dark upper and a pale sole, steps can be seen on any floor.
+    """
+    knee, ankle, heel, toe = leg
+    along, shin = (toe - heel) / reach, direction(ankle - knee)
+    # Seen from the side, a sole runs from heel to toe. Seen from the front, it lies across the shin.
+    down = direction(shin + 12j * along * (shin * along.conjugate()).imag)
+    shoe = Stroke([heel, toe], [_SHOE * reach] * 2)
+    below = window._replace(origin=window.origin + _SOLE * reach * down).view(shape, window)
+    sole = cv2.subtract(window.mask([shoe]), below) * np.float32(1 / 255)
+    window.paint(colours, [shoe._replace(value=_LEATHER)])
+    cv2.blendLinear(np.full_like(colours, _RUBBER), colours, sole, 1 - sole, colours)
 
 
 def _size(shape: UInt8Array) -> float:

@@ -1,0 +1,70 @@
+"""The proportions of figures."""
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import Silhouette
+from motionveil.rendering.cloth import Cloth, draw_texture
+from motionveil.rendering.figures import Outfit, layers_of
+from motionveil.rendering.heads import Heads
+from motionveil.rendering.layers import Window, lay
+from motionveil.rendering.outlines import bend_of_spine
+from motionveil.rendering.posture import posture_of
+from motionveil.rendering.trousers import add_shoe
+from motionveil.scene.keypoints import ANKLE, ELBOW, HIP, KEYPOINTS, KNEE, SHOULDER, Head
+
+from ..analysis.test_smoothing import TORSO
+
+WINDOW = Window(0, 1, (200, 200))
+
+
+def upright(rows: dict[int, float], width: int = 40) -> Silhouette:
+    """A column with joints in these rows."""
+    keypoints, shares = np.zeros((len(KEYPOINTS), 4), np.float32), np.zeros(WINDOW.shape, np.float32)
+    keypoints[:, :2], shares[40:, 100 - width // 2 : 100 + width // 2] = (100, 60), 1
+    for joint, row in rows.items():
+        keypoints[joint : joint + 2, :3] = (90, row, 1), (110, row, 1)
+    return Silhouette(1, (0, 0, 200, 200), WINDOW.shape, shares, (TORSO * shares).astype(np.uint8), keypoints, None)
+
+
+def picture_of(person: Silhouette) -> np.ndarray:
+    """With a red top and blue trousers."""
+    picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
+    cloth.advance(person, None, 0.0)
+    for layer in layers_of(person, [], Outfit((200, 0, 0), (0, 0, 200)), cloth, Heads(), 1.0):
+        lay(picture, 1.0, layer)
+    return picture
+
+
+@pytest.mark.parametrize(("ankles", "width", "grows"), [(190, 40, True), (110, 40, False), (190, 10, False)])
+def test_a_short_trunk_makes_no_stick_of_a_body_with_long_legs(ankles: int, width: int, grows: bool) -> None:
+    person = upright({SHOULDER: 45, ELBOW: 60, HIP: 70, KNEE: 90, ANKLE: ankles}, width)
+    assert (posture_of(person, None, []).reach > 17) == grows
+
+
+@pytest.mark.parametrize(
+    ("left", "right", "bend"), [(82, 119, 0), (95, 126, 10), (75, 106, -10), (82, 150, 0), (0, 0, 0)]
+)
+def test_a_spine_follows_a_round_back_but_not_a_backpack(left: int, right: int, bend: int) -> None:
+    shape = np.zeros(WINDOW.shape, np.uint8)
+    shape[:, left:right] = 255
+    assert bend_of_spine(shape, 100 + 40j, 100 + 120j, 40, WINDOW) == pytest.approx(bend, abs=4)
+
+
+def test_a_top_ends_at_the_hips_even_if_no_legs_are_seen() -> None:
+    assert picture_of(upright({SHOULDER: 50, HIP: 130}))[[120, 150], 100].argmax(1).tolist() == [0, 2]
+
+
+@pytest.mark.parametrize("way", [-1, 1])
+def test_most_of_a_skull_lies_behind_the_ears(way: int) -> None:
+    head = np.array(Head(100, 30, 20, 0, 1, way, 0, 0), np.float32)
+    columns = np.flatnonzero(picture_of(upright({})._replace(head=head))[22].any(1))
+    assert 3 < way * (100 - columns.mean()) < 8
+
+
+@pytest.mark.parametrize(("knee", "sole", "upper"), [(20, 105, 95), (180, 95, 105)])
+def test_a_sole_is_on_the_far_side_from_the_knee(knee: int, sole: int, upper: int) -> None:
+    shape, colours = np.zeros(WINDOW.shape, np.uint8), np.zeros((200, 200, 3), np.uint8)
+    shape[94:107, 90:140] = 255
+    add_shoe(colours, shape, [100 + knee * 1j, 100 + 100j, 100 + 100j, 130 + 100j], 50, WINDOW)
+    assert 0 < 2 * colours[upper, 115].mean() < colours[sole, 115].mean()
