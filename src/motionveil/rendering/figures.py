@@ -166,9 +166,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         shape = _fitted(shape, part(pose.missing_parts), pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
-        _dress(colours, pose, outfit, window)
-        for side in (each for each in pose.sides if each.seen > 2):
-            add_shoe(colours, shape, side.leg[1:], pose.reach, window)
+        _dress(colours, shape, pose, outfit, window)
     elif _is_bare(person):
         bare = [_HAND, _ARM, *HEAD[1:]]  # the parts confuse these in a lone hand
         skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
@@ -303,8 +301,8 @@ def _hulls(shape: UInt8Array) -> UInt8Array:
     return shape
 
 
-def _dress(colours: UInt8Array, pose: Posture, outfit: Outfit, window: Window) -> None:
-    """Paint trousers and sleeves onto a top."""
+def _dress(colours: UInt8Array, shape: UInt8Array, pose: Posture, outfit: Outfit, window: Window) -> None:
+    """Paint trousers, sleeves and shoes onto a top, given the mask of the body."""
     (neck, hips), strokes = pose.spine, list[Stroke]()
     if any(side.seen >= 2 for side in pose.sides):
         waist, down = 0.88 * hips + 0.12 * neck, pose.reach * direction(hips - neck)
@@ -324,6 +322,8 @@ def _dress(colours: UInt8Array, pose: Posture, outfit: Outfit, window: Window) -
     window.paint(colours, strokes)
     if all(side.seen > 2 for side in pose.sides):
         add_seam(colours, [side.leg[:3] for side in pose.sides], pose.reach, window)
+    for side in (each for each in pose.sides if each.seen > 2):
+        add_shoe(colours, shape, side.leg[1:], pose.reach, window)
 
 
 def _without_holes(shape: UInt8Array, least: float) -> UInt8Array:
