@@ -16,7 +16,9 @@ from ..rendering.depth import DepthOrder
 from ..rendering.dissolve import Dissolve
 from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of
 from ..rendering.focus import Figure, Focus
+from ..rendering.forearms import Forearms
 from ..rendering.heads import Heads
+from ..rendering.layers import Colour
 from ..rendering.letterbox import restore_bars
 from ..rendering.lighting import Lighting
 from ..rendering.outlines import continued_behind
@@ -83,15 +85,19 @@ class StandIn:
     def _painter(self) -> _Painter:
         texture, heads = draw_texture(np.random.default_rng(self.seed)), Heads()
         clothes, focus, dissolve, lighting = dict[int, Cloth](), Focus(), Dissolve(), Lighting()
+        forearms, tops = Forearms(), dict[int, Colour]()
 
         def draw(picture: UInt8Array, people: _Dressed, hidden: Mask, flow: Float32Array | None, time: float) -> None:
-            nonlocal clothes
+            nonlocal clothes, tops
             clothes = {each.number: clothes.get(each.number) or Cloth(texture, each) for each, _ in people}
             figures, scale = list[Figure](), len(picture) / len(hidden)
             lighting.measure(picture, time, is_cut=flow is None)
-            for index, (seen, usual) in enumerate(people, 1):
+            traced = forearms([each for each, _ in people], time, is_cut=flow is None)
+            tops = {arm.owner: tops[arm.owner] for arms in traced for arm in arms if arm.owner in tops}  # out of view
+            tops |= {each.number: lighting.top(usual.top, each) for each, usual in people}
+            for index, ((seen, usual), arms) in enumerate(zip(people, traced, strict=True), 1):
                 person = continued_behind(seen, (each for each, _ in people[index:]))
-                outfit = usual._replace(top=lighting.top(usual.top, seen))
+                outfit = Outfit(tops[seen.number], usual.trousers, [(arm, tops[arm.owner]) for arm in arms])
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)

@@ -9,6 +9,7 @@ import numpy as np
 from .._core.types import Silhouette
 from ..scene.keypoints import BODY, Head
 from ..scene.scene import intersection
+from .forearms import is_lone_hand, shows_fingers
 
 _SECONDS = 0.8  # over which it is averaged
 _DISTANT = 3.5  # ratio of the roots of two areas from which the smaller person is much farther away
@@ -42,4 +43,5 @@ def _nearness(person: Silhouette) -> float:
     has_joints = person.keypoints is not None and bool(person.keypoints[BODY].any())
     has_face = person.head is not None and Head(*person.head.tolist()).eyes >= 0
     chin = 0.0 if person.head is None else float(person.head[1:3].sum())  # decides if the frame cuts off their feet
-    return 4 * has_joints + 2 * has_face + (person.box[3] + chin / 1000) / person.grid[0]
+    reaches_in = not has_joints and shows_fingers(person) and is_lone_hand(person)  # nothing hides these fingers
+    return 8 * reaches_in + 4 * has_joints + 2 * has_face + (person.box[3] + chin / 1000) / person.grid[0]

@@ -14,13 +14,13 @@ import numpy as np
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..imaging import distance_transform
 from ..scene.keypoints import (
-    FINGERS,
     Head,
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
+from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms
 from .cloth import Cloth, Waist
-from .hands import as_points, guessed_forearm, in_sleeve, merging, tubes_of
+from .forearms import is_lone_hand
 from .heads import HAIR, SKIN, Heads, skull_of
 from .layers import (
     Colour,
@@ -37,9 +37,8 @@ from .layers import (
     with_shadows,
 )
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, rounded
-from .posture import LEG_ROOM, Posture, Side, posture_of
+from .posture import LEG_ROOM, Posture, posture_of
 from .trousers import add_seam, add_shoe, add_trousers, part_legs
-from .tubes import Ball, outline, solid
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
@@ -54,15 +53,15 @@ _CALM = 0.06  # more of it for a wholly vague shape without a head, relative to 
 _CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _TRUNK = 2.0  # least length of a top whose hem was not seen, in lengths of an upper arm
-_LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it must stand out
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 
 
 class Outfit(NamedTuple):
-    """The colours of a figure's clothes."""
+    """The colours of a figure's clothes. sleeves: its traced forearms, each with the top of its owner."""
 
     top: Colour
     trousers: Colour
+    sleeves: Sleeved = ()
 
 
 def layers_of(
@@ -77,15 +76,13 @@ def layers_of(
     if head is not None:
         layers.append(skull := heads.layer(head, scale))
     for side in (each for each in sides if each.opacity):
-        layers.append(behind(_sleeve(side, reach, skull, outfit.top, cloth, scale), body, side.hidden))
+        layers.append(behind(sleeve_of(side, reach, skull, outfit.top, cloth, scale), body, side.hidden))
         if side.hand is None:
-            layers.append(behind(_hand(side, reach, scale), body, side.hidden))
+            layers.append(behind(hand_of(side, reach, scale), body, side.hidden))
     for side in sides:  # nothing hides fingers that were seen
         if side.hand is not None and side.opacity:
-            layers.append(behind(_hand(side, reach, scale), body, side.hidden))
-        elif side.hand is not None:
-            layer = solid([forearm := guessed_forearm(side.hand, person), *tubes_of(side.hand)], SKIN, scale, (48, 192))
-            layers.append(merging(layer if _is_bare(person) else in_sleeve(layer, forearm, outfit.top), side.hand))
+            layers.append(behind(hand_of(side, reach, scale), body, side.hidden))
+    layers += traced_arms(outfit.sleeves, cloth, scale)
     return with_shadows(layers, 0.035 * float(np.sqrt(person.shares.sum())))
 
 
@@ -97,43 +94,6 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
         return None
     x = columns[rows < rows[0] + 0.25 * height].mean() + person.box[0]
     return Head(float(x), float(rows[0] + person.box[1] + 0.05 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
-
-
-def _sleeve(side: Side, reach: float, head: Layer | None, top: Colour, cloth: Cloth, scale: float) -> Layer:
-    """A long sleeve that grows out of the shoulder. A bare forearm would flash whenever it is found or lost."""
-    shoulder, elbow, wrist, _ = side.arm
-    # What a forearm lacks of its length points at the camera.
-    depth = 0.2 * reach + 0.5 * max(0.0, (0.85 * reach) ** 2 - abs(wrist - elbow) ** 2) ** 0.5
-    start, cuff = 0.8 * shoulder + 0.2 * elbow, 0.75 * wrist + 0.25 * elbow
-    balls = (start, 1.5, 0.195), (elbow, 1, 0.175), (0.7 * elbow + 0.3 * wrist, 0.7, 0.17), (cuff, 0.25, 0.14)
-    arm = [Ball(place, share * depth, radius * reach) for place, share, radius in balls]
-    layer = solid([arm], [_LIGHTER * each for each in top], scale, (24, 96))
-    x, y = layer.window.offsets(shoulder)
-    upper = layer._replace(fading=(np.hypot(x, y) * np.float32(3 / reach) - 0.8).clip(0, 1))
-    upper = upper if head is None else behind(upper, head, 1 - side.nearness)
-    folds = cloth.on_sleeve(layer.window, elbow, wrist, reach)
-    pixels = cv2.multiply(layer.pixels, cv2.merge([folds] * 3 + [np.full_like(folds, 128)]), scale=1 / 128)
-    fading = np.maximum(np.array(upper.fading), outline([arm[1:]], layer.window), dtype=np.float32)
-    return layer._replace(pixels=pixels, opacity=side.opacity, fading=fading)
-
-
-def _hand(side: Side, reach: float, scale: float) -> Layer:
-    """The hand and wrist that come out of a sleeve."""
-    _, elbow, wrist, _ = side.arm
-    cuff = wrist + 0.18 * (elbow - wrist)
-    hand, sides = (side.mitten.tubes(), (16, 56)) if side.hand is None else (tubes_of(side.hand), (48, 192))
-    stem = [Ball(cuff, 0.06 * reach, 0.115 * reach), Ball(wrist, 0, 0.1 * reach)]
-    layer = solid([stem, *hand], SKIN, scale, sides)
-    along, (x, y) = direction(wrist - elbow), layer.window.offsets(cuff)
-    beyond = (0.5 + (x * along.real + y * along.imag + 0.04 * reach) * layer.window.scale / 1.5).clip(0, 1)
-    return layer._replace(
-        opacity=side.opacity, fading=np.maximum(beyond, outline(hand, layer.window), dtype=np.float32)
-    )
-
-
-def _is_bare(person: Silhouette) -> bool:
-    """Whether a silhouette has no head, and much of it is hand. On a trunk, such patches look like torn clothes."""
-    return person.head is None and bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
 
 
 def _is_head_alone(person: Silhouette) -> bool:
@@ -158,8 +118,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     if (head := pose.head) is not None:
         shape = _without_head(shape, part(HEAD), head, pose, window, person.grid)
     if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
-        if not _is_bare(person):  # the parts take a dark sleeve for a leg
-            add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit)
+        if not is_lone_hand(person):  # the parts take a dark sleeve for a leg
+            add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit[:2])
         if head is not None:  # the parts take a dark shoulder for a leg
             window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [_CHEST * head.radius] * 2, outfit.top)])
     if pose.sides:
@@ -167,12 +127,10 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, shape, pose, outfit, window)
-    elif _is_bare(person):
-        bare = [_HAND, _ARM, *HEAD[1:]]  # the parts confuse these in a lone hand
-        skin[blurred(part(bare), 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)] = 255
-        clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
-        skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
-        shape = cv2.subtract(shape, cv2.min(_around_fingers(pose.hands, shape, window), skin))
+    elif is_lone_hand(person):
+        skin = _skin(part([_HAND, _ARM, *HEAD[1:]]), whole, size)  # the parts confuse these in a lone hand
+        if outfit.sleeves:
+            clothe(skin, shape, colours, outfit.sleeves, window)
     elif head is not None:
         arms = cv2.convertScaleAbs((4 * cloth.arms(window) - 1).clip(0, 1), alpha=255)
         add_trunk(shape, head, cloth.waist.share, window)
@@ -187,7 +145,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     shape = _without_holes(shape, 0.02 * size**2)
     if lacks_legs:
         part_legs(shape, colours, cloth.waist, window, person.grid[1])
-    shape = in_one_piece(_without_crumbs(blurred(shape, sigma), 0.05 * size**2), size, sigma)
+    shape = _without_crumbs(blurred(shape, sigma), 0.05 * size**2)
+    shape = shape if is_lone_hand(person) else in_one_piece(shape, size, sigma)
     if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     if head is not None and _is_head_alone(person):  # it wears nothing
@@ -232,16 +191,12 @@ def _around_legs(pose: Posture, grid: tuple[int, int]) -> Iterator[complex]:
             yield complex(min(max(point.real, 0), grid[1] - 1), min(max(point.imag, 0), grid[0] - 1))
 
 
-def _around_fingers(hands: Sequence[Float32Array], shape: UInt8Array, window: Window) -> UInt8Array:
-    """The mask of what drawn fingers replace in a silhouette. An arm that leads away from them stays."""
-    mask = np.zeros_like(shape)
-    for hand in hands:
-        room = 0.55 * size_of_hand(hand)
-        near = window.mask(Stroke(as_points(hand[[*each]]), [0.8 * room] * 5) for each in FINGERS)
-        arms = distance_transform((shape > 127) & (near == 0)) > 0.15 * room * window.scale
-        fingers = window.mask(Stroke(as_points(hand[[*each[1:]]]), [room] * 4) for each in FINGERS)
-        mask |= fingers * (distance_transform(~arms) > 1.3 * room * window.scale)
-    return mask
+def _skin(bare: UInt8Array, whole: UInt8Array, size: float) -> UInt8Array:
+    """The mask of the skin in a silhouette, given that of its bare parts. size: the root of its area, in pixels."""
+    skin = (blurred(bare, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)) * np.uint8(255)
+    clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
+    skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
+    return np.asarray(skin)
 
 
 def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:

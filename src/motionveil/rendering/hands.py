@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 
-from .._core.types import Float32Array, Silhouette
+from .._core.types import Float32Array
 from ..scene.keypoints import FINGERS, size_of_hand
-from .heads import SKIN
-from .layers import Colour, Layer, direction
+from .layers import direction
 from .tubes import Ball, Tube
 
 _THUMB = 0.55  # greatest distance of a thumb from the axis of a mitten, relative to the length of its palm
@@ -79,35 +77,3 @@ def tubes_of(hand: Float32Array) -> list[Tube]:
     fingers = (tube(each, (1.9, 1.25, 1.02, 0.9, 0.8)) for each in FINGERS[1:])
     webs = tube((2, 5), (1.1, 0.9)), tube((1, 5, 9, 13, 17), (1.7, 1.2, 1.2, 1.2, 1.1))
     return [tube(FINGERS[0], (1.9, 1.8, 1.25, 1.05, 0.9)), *fingers, *webs]
-
-
-def guessed_forearm(hand: Float32Array, person: Silhouette) -> Tube:
-    """The part of a forearm in line with a hand, as far as the silhouette or the picture goes."""
-    size, wrist = size_of_hand(hand), complex(*hand[0, :2])
-    end, step = wrist, 0.1 * size * direction(wrist - complex(*hand[9, :2]))
-    for _ in range(14):
-        column, row = int(end.real) - person.box[0], int(end.imag) - person.box[1]
-        is_in_box = 0 <= row < person.shares.shape[0] and 0 <= column < person.shares.shape[1]
-        is_in_picture = 0 <= end.real < person.grid[1] and 0 <= end.imag < person.grid[0]
-        end += step * bool(person.shares[row, column] > 0 if is_in_box else not is_in_picture)
-    return [Ball(end, 0.3 * abs(end - wrist), 0.25 * size + 0.06 * abs(end - wrist)), Ball(wrist, 0, 0.25 * size)]
-
-
-def merging(layer: Layer, hand: Float32Array) -> Layer:
-    """A hand whose forearm fades into the body behind it. Its direction is a guess, and it would end in a stump."""
-    wrist, size = complex(*hand[0, :2]), size_of_hand(hand)
-    back, (x, y) = direction(wrist - complex(*hand[9, :2])), layer.window.offsets(wrist)
-    start = max(((each - wrist) / back).real for each in as_points(hand))
-    beyond = (x * back.real + y * back.imag - start) / (size or 1)
-    return layer._replace(fading=np.interp(beyond, (0.15, 0.8), (1, 0)).astype(np.float32))
-
-
-def in_sleeve(layer: Layer, forearm: Tube, top: Colour) -> Layer:
-    """A hand whose forearm has the colour of the top. Bare, and without an upper arm, it would look severed."""
-    (end, _, radius), (wrist, *_) = forearm
-    back, sleeve = radius * direction(end - wrist), np.zeros(layer.window.shape, np.uint8)
-    layer.window.fill(
-        sleeve, np.array([wrist, wrist, end, end]) + back * np.array([0.8 + 2j, 0.8 - 2j, 2 - 2j, 2 + 2j]), 1
-    )
-    dyed = cv2.multiply(layer.pixels, (*np.divide(top, SKIN).tolist(), 1))
-    return layer._replace(pixels=cv2.copyTo(dyed, sleeve, layer.pixels)) if abs(end - wrist) > radius else layer
