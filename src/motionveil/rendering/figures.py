@@ -38,7 +38,7 @@ from .layers import (
 )
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, rounded
 from .posture import LEG_ROOM, Posture, posture_of
-from .trousers import add_seam, add_shoe, add_trousers, part_legs
+from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
@@ -128,7 +128,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, shape, pose, outfit, window)
     elif is_lone_hand(person):
-        skin = _skin(part([_HAND, _ARM, *HEAD[1:]]), whole, size)  # the parts confuse these in a lone hand
+        skin = _skin(part([_HAND, _ARM, _LEG, *HEAD[1:]]), whole, size)  # the parts confuse these in a lone hand
         if outfit.sleeves:
             clothe(skin, shape, colours, outfit.sleeves, window)
     elif head is not None:
@@ -147,6 +147,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         part_legs(shape, colours, cloth.waist, window, person.grid[1])
     shape = _without_crumbs(blurred(shape, sigma), 0.05 * size**2)
     shape = shape if is_lone_hand(person) else in_one_piece(shape, size, sigma)
+    if lacks_legs and not is_lone_hand(person):
+        add_shoes_at_ends(colours, shape, cloth.waist, window, person.grid)
     if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
     if head is not None and _is_head_alone(person):  # it wears nothing

@@ -21,6 +21,7 @@ _CROTCH, _KNEE = 0.22, 0.8  # depths below the waist
 _WIDTHS = 0.3, 0.19  # of a leg there
 _SLIMMEST = 0.15  # width down to which legs stay apart below a gap, rather than form a ring
 _FOOT = 0.38  # height of the higher ankle
+_INSTEP, _STRIDE = 0.16, (0.85, 1.0)  # height of a shoe, and distances from the waist between which it is no knee
 _SLANT = 1.05  # factor by which an upright leg is wider than it is thick
 _APART = 0.15, 0.35, 0.7, 1.0  # upper arms between two legs, over which they come to be side by side, and then part
 _SHADOW = 0.45  # darkness between the legs
@@ -106,6 +107,27 @@ def add_shoe(colours: UInt8Array, shape: UInt8Array, leg: Sequence[complex], rea
     sole = cv2.subtract(window.mask([shoe]), below) * np.float32(1 / 255)
     window.paint(colours, [shoe._replace(value=_LEATHER)])
     cv2.blendLinear(np.full_like(colours, _RUBBER), colours, sole, 1 - sole, colours)
+
+
+def add_shoes_at_ends(colours: UInt8Array, shape: UInt8Array, waist: Waist, window: Window, grid: tuple[int, int]) -> None:
+    """Paint shoes into a picture (h, w, 3) where the legs of a mask (h, w) end. Without, they look like stumps.
+
+    Feet are local maxima of the distance from the waist, as in a star skeleton (Fujiyoshi and Lipton, 1998).
+    """
+    if not (certainty := np.interp(waist.share, (0.2, 0.3), (0, 1))):
+        return
+    size, down, (x, y) = _size(shape), direction(waist.axis), window.offsets(waist.middle)
+    distances = np.hypot(x, y) * np.float32(window.scale / size)
+    is_below = (x * down.real + y * down.imag) > 0.3 * np.hypot(x, y)
+    x, y = window.offsets(0)
+    is_cut = (x < 1) | (y < 1) | (x > grid[1] - 2) | (y > grid[0] - 2)  # such a leg goes on
+    side = 2 * round(1.3 * _INSTEP * size) + 1
+    ends = cv2.dilate((distances + is_cut) * ((shape > 127) & is_below), np.ones((side, side), np.uint8))
+    shoes = (0.5 + (distances - ends + _INSTEP) * size / 1.5).clip(0, 1) * np.interp(ends, _STRIDE, (0, certainty))
+    shoes = (shoes * is_below).astype(np.float32)
+    below = window._replace(origin=window.origin + _SOLE * 0.4 * size / window.scale * down).view(shape, window)
+    for colour, share in ((_LEATHER, shoes), (_RUBBER, shoes * (2 - below * np.float32(3 / 255)).clip(0, 1))):
+        cv2.blendLinear(np.full_like(colours, colour), colours, share, 1 - share, colours)
 
 
 def _size(shape: UInt8Array) -> float:
