@@ -19,7 +19,7 @@ FACE_JOINTS = 11  # the number of joints of the pose network that lie in the fac
 
 def with_head(person: Detection) -> Detection:
     """Give somebody who has no head one without a face, where their parts show one that is round."""
-    if person.head is not None or person.label != PERSON or person.is_hand:
+    if person.head is not None or person.label != PERSON or person.is_hand or person.is_truncated:
         return person
     size = float(np.sqrt(person.silhouette.sum()))
     is_head = imaging.smooth(has_values(person.cells, HEAD).astype(np.float32), min(4, 0.02 * size + 0.3)) > 0.5

@@ -184,9 +184,11 @@ def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> flo
         return _MISSED / 4 if is_passing else _MISSED
     steadiness = _ALONE
     if last and last.person.keypoints is not None and last.person.has_joints:
-        shoulders = keypoints[:ELBOW, :2], last.person.keypoints[:ELBOW, :2]
-        slip = _slip(*shoulders, now.centre - last.centre, keyframe) / reach_of(keypoints)
+        pair = np.s_[HIP:KNEE, :2] if now.person.is_truncated else np.s_[:ELBOW, :2]
+        slip = _slip(keypoints[pair], last.person.keypoints[pair], now.centre - last.centre, keyframe) / reach_of(keypoints)
         steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
+    if now.person.is_truncated:  # these joints were checked against the silhouette
+        return steadiness
     steadiness = min(steadiness, _MISSED / 2) if _has_borrowed_arm(now, keypoints) else steadiness
     return min(steadiness, float(np.interp(share_beyond_bones(now.person, [_TORSO]), _UNEXPLAINED, (1, -1))))
 
@@ -209,7 +211,7 @@ def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> 
     lasts = holds([each.evidence * each.seconds for each in track], index, cost)
     if not lasts or is_outlier:
         return without_joints(person)
-    if _is_flipped(track, index):  # it may be a somersault
+    if _is_flipped(track, index) or (person.head is not None and _is_headless(track, index)):  # they may still be right
         return with_covered(without_joints(person), person.keypoints, person.head, track[index].grid)
     return person
 
@@ -388,6 +390,12 @@ def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head:
     return head._replace(x=x, y=y)
 
 
+def _is_headless(track: Sequence[_Witness], index: int) -> bool:
+    """Whether somebody reaches the top of the frame without a face, and far more often than not has no head in it."""
+    balance = sum(each.seconds * (each.person.is_truncated - 2 * (each.person.head is not None)) for each in track)
+    return balance > 0 and track[index].person.top <= 0 and not any(has_face(each.person) for each in track)
+
+
 def _is_flipped(track: Sequence[_Witness], index: int) -> bool:
     """Whether a trunk points the other way just before and just after. Nobody turns over for an instant."""
 
@@ -421,6 +429,8 @@ def _are_alike(head: Head, other: Head) -> bool:
 def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     """A head keeps its size, its turn and its place on the body, until better evidence says otherwise."""
     now, evidence = track[index], [each.evidence * each.seconds for each in track]
+    if now.person.is_truncated or _is_headless(track, index):
+        return replace(with_covered(now.person, None, now.person.head, now.grid), head=None)
     own = None if now.person.head is None else Head(*now.person.head)
     is_steady = len(track) == 1 or any(each.evidence > _ALONE for each in track[index : index + 2])
     if own and own.eyes >= 0 and is_steady:

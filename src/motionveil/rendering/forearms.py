@@ -68,7 +68,9 @@ class Forearms:
         for person in filter(shows_fingers, people):
             for arm in (_after(each, last, seconds) for each in _forearms(person, people, last)):
                 # A hand in front of somebody else often lies in their silhouette.
-                found[arm.owner if arm.owner in found and not is_lone_hand(person) else person.number].append(arm)
+                owner = arm.owner if arm.owner in found and not is_lone_hand(person) else person.number
+                if owner != person.number or not posture_of(person, None, ()).has_joints:  # or it is out of their reach
+                    found[owner].append(arm)
         self._last, self._time = [arm for each in found.values() for arm in each], time
         return [found[each.number] for each in people]
 

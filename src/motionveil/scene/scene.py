@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
-from .keypoints import BODY, HANDS, HIP
+from .keypoints import BODY, ELBOW, HANDS, HIP, reach_of
 
 PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
 """Labels: of people, the prefix for the classes of an object detector, and of text."""
@@ -92,6 +92,13 @@ class Detection:
     @property
     def has_joints(self) -> bool:
         return self.keypoints is not None and bool(self.keypoints[BODY].any())
+
+    @property
+    def is_truncated(self) -> bool:
+        """Whether they have no head because their joints put it above the frame."""
+        if self.head is not None or self.keypoints is None or not self.has_joints:
+            return False
+        return bool(self.keypoints[:ELBOW, 1].mean() < 0.4 * reach_of(self.keypoints))
 
     @property
     def hands(self) -> list[Float32Array]:

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from ... import imaging
-from ..._core.types import Float32Array, Mask
+from ..._core.types import Float32Array, Mask, UInt8Array
 from ...networks.landmarks import POSE_PIXELS, Pose, Square
 from ...scene.keypoints import HEEL, HIP, KEYPOINTS, PINKY
 from ...scene.scene import Detection, whole
@@ -48,13 +48,18 @@ class Look(NamedTuple):
 
 def look_at(square: Square, finder: Finder, *, only: Detection | None = None, in_mirror: bool = False) -> Look:
     """Run the pose network. only: somebody whose surroundings are faded out, as clutter and neighbours mislead it."""
+    return Look(finder.pose_in(crop_of(square, finder, only=only), square, in_mirror=in_mirror), square, finder.grid)
+
+
+def crop_of(square: Square, finder: Finder, *, only: Detection | None) -> UInt8Array:
+    """The picture (256, 256, 3) for `look_at`."""
     crop = finder.crop(square, POSE_PIXELS)
     if only is not None:
         mask = square.crop(only.silhouette_in(whole(finder.grid)).view(np.uint8), POSE_PIXELS)
         weights = imaging.smooth(imaging.dilate(mask > 0, _MARGIN).astype(np.float32), 0.8 * _BLUR)
         faded = cv2.convertScaleAbs(imaging.smooth(crop, _BLUR), None, 0.5, 64)
         crop = cv2.blendLinear(crop, faded, weights, 1 - weights)
-    return Look(finder.pose_in(crop, square, in_mirror=in_mirror), square, finder.grid)
+    return crop
 
 
 def is_inside(points: Float32Array, grid: tuple[int, int]) -> Mask:
