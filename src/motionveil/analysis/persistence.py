@@ -185,7 +185,9 @@ def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> flo
     steadiness = _ALONE
     if last and last.person.keypoints is not None and last.person.has_joints:
         pair = np.s_[HIP:KNEE, :2] if now.person.is_truncated else np.s_[:ELBOW, :2]
-        slip = _slip(keypoints[pair], last.person.keypoints[pair], now.centre - last.centre, keyframe) / reach_of(keypoints)
+        slip = _slip(keypoints[pair], last.person.keypoints[pair], now.centre - last.centre, keyframe) / reach_of(
+            keypoints
+        )
         steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
     if now.person.is_truncated:  # these joints were checked against the silhouette
         return steadiness
@@ -211,7 +213,7 @@ def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> 
     lasts = holds([each.evidence * each.seconds for each in track], index, cost)
     if not lasts or is_outlier:
         return without_joints(person)
-    if _is_flipped(track, index) or (person.head is not None and _is_headless(track, index)):  # they may still be right
+    if _is_flipped(track, index) or (person.head is not None and _is_headless(track, index)):  # may be right
         return with_covered(without_joints(person), person.keypoints, person.head, track[index].grid)
     return person
 

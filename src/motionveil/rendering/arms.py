@@ -20,6 +20,7 @@ from .tubes import Ball, Tube, outline, solid
 _LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it must stand out
 _PALM = 0.4  # its length in upper arms
 _FINE, _COARSE = (48, 192), (16, 56)  # see `Window.around`: for a hand with fingers, and for one without
+_WEDGE = 0.7 + 0.3j, 0.7 - 0.3j, 4 - 1.5j, 4 + 1.5j  # where a silhouette stays around a forearm, in palms
 Sleeved = Sequence[tuple[Forearm, Colour]]
 
 
@@ -60,7 +61,7 @@ def traced_arms(arms: Sleeved, cloth: Cloth, scale: float) -> Iterator[Layer]:
 
 
 def clothe(skin: UInt8Array, shape: UInt8Array, colours: UInt8Array, arms: Sleeved, window: Window) -> None:
-    """Turn the skin (h, w) that is joined to traced arms into their sleeves, and take from a shape what they replace."""
+    """Turn skin (h, w) that is joined to traced arms into their sleeves, and take from a shape what they replace."""
     hands = window.mask(Stroke([arm.wrist, arm.wrist - arm.palm * arm.back], [0.4 * arm.palm] * 2) for arm, _ in arms)
     pieces = components((skin > 127) & (shape > 30))
     joined = np.isin(pieces, np.setdiff1d(pieces[hands > 0], 0))
@@ -69,7 +70,7 @@ def clothe(skin: UInt8Array, shape: UInt8Array, colours: UInt8Array, arms: Sleev
     ends = np.argmin([np.hypot(*window.offsets(arm.end)) for arm, _ in arms], 0)
     cv2.copyTo(np.array([top for _, top in arms], np.uint8)[ends], joined, colours)
     for arm, _ in arms:
-        window.fill(replaced, arm.wrist + arm.palm * arm.back * np.array([0.7 + 0.3j, 0.7 - 0.3j, 4 - 1.5j, 4 + 1.5j]), 0)
+        window.fill(replaced, arm.wrist + arm.palm * arm.back * np.array(_WEDGE), 0)
     shape &= ~(replaced & joined)
     skin &= ~joined
 

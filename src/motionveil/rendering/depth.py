@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+import cv2
 import numpy as np
 
 from .._core.types import Silhouette
@@ -42,6 +43,7 @@ def _nearness(person: Silhouette) -> float:
     """Where two claim one place, joints and then a face are better evidence than who stands lower in the frame."""
     has_joints = person.keypoints is not None and bool(person.keypoints[BODY].any())
     has_face = person.head is not None and Head(*person.head.tolist()).eyes >= 0
+    feet = person.box[1] + sum(cv2.boundingRect((person.shares > 0.5).view(np.uint8))[1::2])
     chin = 0.0 if person.head is None else float(person.head[1:3].sum())  # decides if the frame cuts off their feet
     reaches_in = not has_joints and shows_fingers(person) and is_lone_hand(person)  # nothing hides these fingers
-    return 8 * reaches_in + 4 * has_joints + 2 * has_face + (person.box[3] + chin / 1000) / person.grid[0]
+    return 8 * reaches_in + 4 * has_joints + 2 * has_face + (feet + chin / 1000) / person.grid[0]

@@ -136,11 +136,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         add_trunk(shape, head, cloth.waist.share, window)
         shape = fitted_to_head(shape, head, window.paint(arms | part([_LEG]), _towards(pose.hands, head, 255)), window)
     if pose.head is None and not pose.hands:
-        hair = (blurred(part(HEAD), 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
-        hair *= np.float32(np.interp(size / window.scale / min(person.grid), _NEAR, (1, 0)))
-        if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
-            hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
-        colours = cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair)
+        colours = _with_hair(colours, part(HEAD), whole, person, size)
     sigma = max(0.6, (0.014 if pose.sides else 0.025 + _CALM * person.vagueness * (pose.head is None)) * size)
     shape = _without_holes(shape, 0.02 * size**2)
     if lacks_legs:
@@ -160,6 +156,15 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         share = ((blurred(skin, 1.0) - np.float32(128)) * np.float32(max(sigma, 1) / 128) + 0.5).clip(0, 1)
         pixels = cv2.blendLinear(cv2.multiply(on_skin(light), (*SKIN, 0), scale=1 / 200), pixels, share, 1 - share)
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
+
+
+def _with_hair(colours: UInt8Array, head: UInt8Array, whole: UInt8Array, person: Silhouette, size: float) -> UInt8Array:
+    """A picture (h, w, 3) of a shape without a head, darker where the parts show one. See `_skin`."""
+    hair = (blurred(head, 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
+    hair *= np.float32(np.interp(np.sqrt(person.shares.sum()) / min(person.grid), _NEAR, (1, 0)))
+    if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
+        hair *= np.float32(np.interp(cv2.mean(hair, whole)[0], (0.3, 0.5), (0, 1)))
+    return np.asarray(cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair))
 
 
 def _without_head(

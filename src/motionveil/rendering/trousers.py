@@ -109,7 +109,9 @@ def add_shoe(colours: UInt8Array, shape: UInt8Array, leg: Sequence[complex], rea
     cv2.blendLinear(np.full_like(colours, _RUBBER), colours, sole, 1 - sole, colours)
 
 
-def add_shoes_at_ends(colours: UInt8Array, shape: UInt8Array, waist: Waist, window: Window, grid: tuple[int, int]) -> None:
+def add_shoes_at_ends(
+    colours: UInt8Array, shape: UInt8Array, waist: Waist, window: Window, grid: tuple[int, int]
+) -> None:
     """Paint shoes into a picture (h, w, 3) where the legs of a mask (h, w) end. Without, they look like stumps.
 
     Feet are local maxima of the distance from the waist, as in a star skeleton (Fujiyoshi and Lipton, 1998).

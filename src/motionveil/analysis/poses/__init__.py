@@ -18,8 +18,9 @@ from ..contours import is_distant
 from ..landmarks import Finder, shows_legs
 from ..plausibility import has_loose_head
 from ..verification import Prober, verified
-from .adoption import completed_by, with_former
+from .adoption import completed_by, with_body, with_former
 from .consensus import consensus_on
+from .cutouts import cut_out, lacks_pose
 from .isolation import outvoted, refitted, with_joints
 from .rotation import at_any_angle, may_be_turned, missed_legs
 
@@ -27,6 +28,7 @@ _MOST, _TURNED = 24, 2  # people in a frame who get a second look, and who get o
 _SCORE = 0.4, 0.5  # their least score, and that from which their outline is trusted
 _TRIES = 4  # after so many searches in vain, only one in so many keyframes has another
 _MEMORY = 0.7  # seconds for which lost joints tell where to look
+_BRIEF = 0.22  # seconds up to which interpolated joints are better than those of a cut-out
 _CELLS = 40, 250  # their least area: for a pose that is judged by their outline, and for one that is not
 
 
@@ -37,10 +39,12 @@ class SecondLook:
         self._probe = probe
         self._failures = Counter[int]()  # by track: keyframes in a row without a pose at any angle
         self._last: dict[int, tuple[float, Float32Array]] = {}  # by track: when it last had joints, and its keypoints
+        self._posed: dict[int, float] = {}  # by track: when it last needed no `cut_out`
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
         people, expected = [*keyframe.detections], self._expected(keyframe)
         failures, self._failures, searches = self._failures, Counter(), 0
+        self._posed = {track: time for track, time in self._posed.items() if keyframe.time - time < _BRIEF}
         likely = (each for each in people if each.score >= _SCORE[0] or each.has_joints or each.track in expected)
         for person in nlargest(_MOST, (each for each in likely if each.label == PERSON), lambda each: each.cells.size):
             others = [each for each in people if each is not person and each.label == PERSON]
@@ -55,7 +59,12 @@ class SecondLook:
                     if look := at_any_angle(person, last, distinctness, focused) if is_due else None:
                         found = completed_by(look, person, others)
                     searches, self._failures[person.track] = searches + is_due, 0 if look else count + 1
-            people[people.index(person)] = self._checked(found, person, others, finder)
+            found = self._checked(found, person, others, finder)
+            if not (_is_large(found) and lacks_pose(found, finder.grid)):
+                self._posed[person.track] = keyframe.time
+            elif last is not None and person.track not in self._posed and (look := cut_out(found, last, finder)):
+                found = self._checked(with_body(look, found), found, others, finder)
+            people[people.index(person)] = found
         self._last |= {each.track: (keyframe.time, np.array(each.keypoints)) for each in people if each.has_joints}
         return replace(keyframe, detections=tuple(people))
 

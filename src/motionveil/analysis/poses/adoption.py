@@ -23,15 +23,21 @@ _HAND = 1 + BODY_PARTS.index("hand")
 _ROOM = 0.025  # around neighbours, relative to the short side
 
 
+def with_body(look: Look, person: Detection) -> Detection:
+    """Somebody with new joints, and with their own head and fingers."""
+    keypoints = look.keypoints[:, :4]
+    keypoints[BODY] = with_true_legs(keypoints[BODY], person, look.grid)
+    return with_more_hands(replace(person, keypoints=keypoints, doubted=None), person.hands, look.grid[1])
+
+
 def posed(look: Look, person: Detection) -> Detection:
     """Somebody with new joints, and with the head of these unless they have a better one."""
-    keypoints, grid, is_rough = look.keypoints[:, :4], look.grid, person.has_joints and not has_face(person)
-    keypoints[BODY] = with_true_legs(keypoints[BODY], person, grid)
+    keypoints, grid, is_rough = look.keypoints, look.grid, person.has_joints and not has_face(person)
     # A head that is given up is stamped into the parts, which would unname a hand in front of it.
     if person.head is None or (is_rough and not share_under(Head(*person.head.tolist()), person, [_HAND])):
         head = head_of_pose(look.pose.joints[:, :3], reach_of(keypoints), len(next(pieces_of(person, HEAD), ())))
         person = replace(with_covered(person, None, with_head(person).head, grid), head=np.array(head, np.float32))
-    return with_more_hands(replace(person, keypoints=keypoints, doubted=None), person.hands, grid[1])
+    return with_body(look, person)
 
 
 def completed_by(look: Look, person: Detection, others: Sequence[Detection]) -> Detection:

@@ -45,6 +45,11 @@ class Look(NamedTuple):
         matrix = self.square.matrix(len(self.pose.silhouette))
         return cv2.warpAffine(self.pose.silhouette, matrix, self.grid[::-1]) > 0.5
 
+    def overlap(self, person: Detection) -> float:
+        """The IoU of its silhouette with somebody's."""
+        seen, own = self.silhouette, person.silhouette_in(whole(self.grid))
+        return float((seen & own).sum() / max(1, (seen | own).sum()))
+
 
 def look_at(square: Square, finder: Finder, *, only: Detection | None = None, in_mirror: bool = False) -> Look:
     """Run the pose network. only: somebody whose surroundings are faded out, as clutter and neighbours mislead it."""

@@ -30,15 +30,20 @@ def missed_legs(person: Detection) -> float:
     return share_beyond_bones(person, [_LEG]) if person.has_joints else 0.0
 
 
+def fit_of(look: Look, person: Detection) -> float:
+    """`Look.overlap`, less the share of somebody's legs that no bone explains."""
+    return look.overlap(person) - missed_legs(replace(person, keypoints=look.keypoints))
+
+
 def may_be_turned(person: Detection, expected: Float32Array | None, distinctness: float, grid: tuple[int, int]) -> bool:
     """Whether a whole body is in the frame, does not stand, and has no distinct joints or face. See `at_any_angle`."""
     *_, width, height = cv2.boundingRect(person.silhouette.view(np.uint8))
-    if distinctness >= _VAGUE or height > _STANDING * width or has_face(person) or _is_cut(person, grid):
+    if distinctness >= _VAGUE or height > _STANDING * width or has_face(person) or is_cut(person, grid):
         return False
     return shows_legs(person) or (expected is not None and bool(expected[KNEE:HEEL, 2].max() >= VISIBLE))
 
 
-def _is_cut(person: Detection, grid: tuple[int, int]) -> bool:
+def is_cut(person: Detection, grid: tuple[int, int]) -> bool:
     """Whether more than a hand or a foot lies on the edge of the frame. Legs alone would be taken for a body."""
     mask = person.silhouette_in(whole(grid))
     return bool(mask[[0, -1]].sum() + mask[:, [0, -1]].sum() > _TIP * np.sqrt(mask.sum()))
@@ -52,13 +57,8 @@ def at_any_angle(person: Detection, expected: Float32Array | None, distinctness:
     own, square = person.silhouette_in(whole(finder.grid)), square_of_silhouette(person)
     square = square._replace(side=max(1.1 * square.side, _CURLED * float(own.sum()) ** 0.5))
 
-    def fit(look: Look) -> float:
-        """The IoU of the silhouettes, less what no bone explains."""
-        mask = look.silhouette
-        return float((mask & own).sum() / (mask | own).sum()) - missed_legs(replace(person, keypoints=look.keypoints))
-
     def ranked(looks: list[Look]) -> list[Look]:
-        return sorted(looks, key=lambda each: -each.distinctness * fit(each))
+        return sorted(looks, key=lambda each: -each.distinctness * fit_of(each, person))
 
     squares = [square._replace(angle=2 * np.pi * each / _ANGLES) for each in range(_ANGLES)]
     squares += [] if expected is None else [square_of_body(expected, SIDE)] * 2
@@ -66,4 +66,4 @@ def at_any_angle(person: Detection, expected: Float32Array | None, distinctness:
     for proposed in [proposed_square(each.pose.joints) for each in ranked(looks)[:_BEST] if each.distinctness]:
         looks += look_at(proposed, finder, in_mirror=True), look_at(proposed, finder, only=person)
     least = max(_DISTINCT, distinctness + _GAIN)
-    return next((each for each in ranked(looks) if each.distinctness >= least and fit(each) >= _FIT), None)
+    return next((each for each in ranked(looks) if each.distinctness >= least and fit_of(each, person) >= _FIT), None)

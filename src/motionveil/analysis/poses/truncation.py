@@ -107,9 +107,9 @@ def _best_look(person: Detection, last: _Guesses | None, finder: Finder) -> tupl
     heights = heights + _MEMORY * (last.heights - heights)
     guesses = [*zip(heights.round(), 2 * _CUTS, strict=True)]
     look = cache(lambda guess: _look(person, mask, *guess, finder))
-    if last.scores.max() > _SETTLED and np.prod(_fit(usual := look(guesses[last.scores.argmax()]), mask)) > _GOOD:
+    if last.scores.max() > _SETTLED and np.prod(_fit(usual := look(guesses[last.scores.argmax()]), person)) > _GOOD:
         return usual, _Guesses(heights, last.scores, _width_at_top(person))
-    fits = np.array([_fit(look(each), mask) for each in guesses])
+    fits = np.array([_fit(look(each), person) for each in guesses])
     best = int((scores := fits.prod(1) + _MEMORY * last.scores).argmax())
     if (fits[best] < (_FIT, _DISTINCT)).any():
         return None, _Guesses(heights, scores, last.width)
@@ -143,8 +143,8 @@ def _paint_bust(crop: UInt8Array, mask: UInt8Array, cut: float) -> None:
     cv2.ellipse(crop, (middle, head - radius // 2), (radius, radius), 0, 180, 360, _HAIR, cv2.FILLED)
 
 
-def _fit(look: Look, mask: Mask) -> tuple[float, float]:
-    """The IoU of its silhouette with a mask (rows, columns), and how distinct its joints are in the frame."""
-    joints, seen = look.keypoints[JOINTS[2:]], look.silhouette  # shoulders are painted
+def _fit(look: Look, person: Detection) -> tuple[float, float]:
+    """`Look.overlap`, and how distinct its joints are in the frame."""
+    joints = look.keypoints[JOINTS[2:]]  # shoulders are painted
     peaks = joints[is_inside(joints, look.grid), 4]
-    return float((seen & mask).sum() / (seen | mask).sum()), float(peaks.sum() / max(4, len(peaks)))
+    return look.overlap(person), float(peaks.sum() / max(4, len(peaks)))
