@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.fingers import with_lasting_fingers
+from motionveil.analysis.fingers import with_lasting_fingers, without_stray_hands
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import (
@@ -91,3 +91,12 @@ def test_fingers_that_flash_up_on_an_unseen_arm_are_not_drawn_but_stay_covered(p
     x, y = np.array(people[6].keypoints)[HANDS[0].start + 5, :2].astype(int)
     assert np.array(frames[12].subjects[0].keypoints())[HANDS[0].start, 2] < VISIBLE
     assert [cover_of(frames[each], parts)[y, x] for each in (4, 11, 13, 15)] == [False, True, True, True]
+
+
+@pytest.mark.parametrize(("shift", "is_drawn"), [((4, 0), True), ((0, 15), True), ((0, -15), False), ((40, 0), False)])
+def test_a_hand_away_from_its_wrist_is_only_covered(shift: tuple[int, int], is_drawn: bool) -> None:
+    keypoints = np.array(waving().keypoints)
+    keypoints[HANDS[0], :2] += shift
+    (found,) = without_stray_hands(keyframes_of([replace(waving(), keypoints=keypoints)])[0]).detections
+    assert bool(found.hands) == is_drawn
+    assert np.array_equal(np.array(found.keypoints if is_drawn else found.doubted), keypoints)

@@ -372,3 +372,15 @@ def test_nobody_turns_over_between_gaps_in_their_joints() -> None:
     people[15].keypoints[HIP : HIP + 2, 1] = 0
     people[16:20] = [replace(each, keypoints=None) for each in people[16:20]]
     assert {np.array(each.keypoints)[HIP, 1] for each in decided(people) if each.has_joints} == {100}
+
+
+@pytest.mark.parametrize(("x", "eyes", "stays"), [(70, 1, False), (70, 0.5, True), (112, 1, True)])
+def test_a_brief_head_on_a_truncated_body_needs_a_face_or_a_place_of_its_own(x: int, eyes: float, stays: bool) -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[BODY, 1] -= keypoints[SHOULDER, 1]
+    body = replace(walker(), left=45, top=0, cells=np.full((120, 50), TORSO, np.uint8), keypoints=keypoints)
+    head = np.array([x, 18, 15, 0, 1, 0, 0, -1, eyes, 0], np.float32)
+    found = decided([body] * 12 + [replace(body, head=head)] * 4 + [body] * 12)
+    assert found[0].has_joints
+    assert (found[14].head is not None) == stays
+    assert stays or np.isin(found[14].within((x - 9, 9, x + 9, 27)), HEAD).all()

@@ -13,10 +13,12 @@ from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.poses import SecondLook
 from motionveil.analysis.poses.adoption import completed_by, with_former
+from motionveil.analysis.poses.cutouts import cut_out, lacks_pose
 from motionveil.analysis.poses.looks import JOINTS, SIDE, look_at
+from motionveil.analysis.poses.truncation import Continuation
 from motionveil.analysis.squares import square_of_body
 from motionveil.networks.landmarks import LandmarkEstimator
-from motionveil.scene.keypoints import ANKLE, BODY, KNEE, reach_of, with_sides_of
+from motionveil.scene.keypoints import ANKLE, BODY, HIP, KNEE, reach_of, with_sides_of
 from motionveil.scene.scene import FRINGE, Detection, Keyframe, cropped, whole
 
 Seen = tuple[Detection, Finder]
@@ -122,3 +124,26 @@ def test_a_shape_without_a_body_gets_no_joints_and_fewer_searches(seen: Seen, mo
     for index in range(13):
         second_look(Keyframe(index, (index / 5,), None, np.zeros(finder.grid, bool), (person,)), finder)
     assert searches == [0, 1, 2, 3, 4, 8, 12]
+
+
+def test_a_cut_out_shows_the_pose_of_somebody_in_the_dark(seen: Seen) -> None:
+    (person, finder), truth = seen, np.array(seen[0].keypoints)
+    lost = replace(person, keypoints=None)
+    assert [lacks_pose(each, finder.grid) for each in (person, lost)] == [False, True]
+    look = cut_out(lost, truth, replace(finder, image=finder.image // 8))
+    assert look is not None
+    assert error(replace(lost, keypoints=look.keypoints[:, :4]), truth) < 0.2
+
+
+def test_somebody_whose_head_is_above_the_frame_gets_their_true_legs(seen: Seen) -> None:
+    (person, finder), truth = seen, np.array(seen[0].keypoints)
+    top = int(0.7 * truth[0, 1] + 0.3 * truth[HIP, 1])
+    truth[:, 1] -= top
+    rest = cropped(person.shifted(0, -top).within(whole(finder.grid)), whole(finder.grid), 0.8)
+    assert rest is not None
+    finder = Finder.of(np.pad(finder.picture[top:], ((0, top), (0, 0), (0, 0)), "edge"), finder.estimator)
+    keyframe = Keyframe(0, (0.0,), None, np.zeros(finder.grid, bool), (rest, person))
+    found, other = Continuation(lambda *_: [3.0] * 3)(keyframe, finder).detections
+    assert found.is_truncated
+    assert abs(with_sides_of(np.array(found.keypoints), truth) - truth)[HIP : ANKLE + 2, :2].max() < reach_of(truth) / 2
+    assert other is person

@@ -90,15 +90,6 @@ def picture_of(
     return picture
 
 
-@pytest.mark.parametrize(("part", "has_sleeve"), [("torso", True), ("hand", False)])
-def test_a_hand_without_an_arm_comes_out_of_a_sleeve(part: str, has_sleeve: bool) -> None:
-    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
-    keypoints[HANDS[0]] = 100, 70, 1, 0
-    keypoints[HANDS[0].start, 1] = 100
-    palm, forearm = block(part, keypoints)[[85, 125], 100].argmax(1)
-    assert (palm, forearm) == (0, 2 if has_sleeve else 0)
-
-
 @pytest.mark.parametrize(("radius", "is_close_up"), [(25, True), (12, False)])
 def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) -> None:
     beside, below = block("torso", head=Head(100, 55, radius, 0, 1, 0, 0, -1))[[55, 150], 150]
@@ -107,14 +98,6 @@ def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) 
 
 def test_a_body_beside_a_distant_face_stays() -> None:
     assert block("torso", head=Head(100, 55, 25, 0, 1, 0, 0, -1), side=800)[55, 150].any()
-
-
-def test_a_guessed_forearm_does_not_end_in_a_stump() -> None:
-    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
-    keypoints[HANDS[0]] = 100, 70, 1, 0
-    keypoints[HANDS[0].start, 1] = 100
-    differs = cv2.absdiff(block("hand", keypoints), block("hand")).max((1, 2)) > 12
-    assert differs[[85, 140]].tolist() == [True, False]
 
 
 @pytest.mark.parametrize(

@@ -4,13 +4,13 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import Silhouette
-from motionveil.rendering.cloth import Cloth, draw_texture
+from motionveil.rendering.cloth import Cloth, Waist, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import Window, lay
 from motionveil.rendering.outlines import bend_of_spine
 from motionveil.rendering.posture import posture_of
-from motionveil.rendering.trousers import add_shoe
+from motionveil.rendering.trousers import add_shoe, add_shoes_at_ends
 from motionveil.scene.keypoints import ANKLE, ELBOW, HIP, KEYPOINTS, KNEE, SHOULDER, Head
 
 from ..analysis.test_smoothing import TORSO
@@ -68,3 +68,11 @@ def test_a_sole_is_on_the_far_side_from_the_knee(knee: int, sole: int, upper: in
     shape[94:107, 90:140] = 255
     add_shoe(colours, shape, [100 + knee * 1j, 100 + 100j, 100 + 100j, 130 + 100j], 50, WINDOW)
     assert 0 < 2 * colours[upper, 115].mean() < colours[sole, 115].mean()
+
+
+@pytest.mark.parametrize(("end", "has_shoe"), [(190, True), (200, False), (130, False)], ids=["foot", "cut", "knee"])
+def test_a_long_leg_without_joints_ends_in_a_shoe(end: int, has_shoe: bool) -> None:
+    shape, colours = np.zeros(WINDOW.shape, np.uint8), np.zeros((*WINDOW.shape, 3), np.uint8)
+    shape[20:100, 80:120] = shape[100:end, 90:110] = 255
+    add_shoes_at_ends(colours, shape, Waist(100 + 100j, 0.5, 80j), WINDOW, WINDOW.shape)
+    assert colours[[end - 25, end - 5], 100].any(1).tolist() == [False, has_shoe]

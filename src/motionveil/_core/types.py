@@ -76,6 +76,7 @@ class Silhouette(NamedTuple):
         keypoints: See `Detection`.
         head: See `Detection`.
         vagueness: See `Detection`.
+        has_arms: False if their real arms stay visible.
     """
 
     number: int
@@ -86,6 +87,7 @@ class Silhouette(NamedTuple):
     keypoints: Float32Array | None = None
     head: Float32Array | None = None
     vagueness: float = 0.0
+    has_arms: bool = True
 
 
 @dataclass(frozen=True, eq=False, repr=False)

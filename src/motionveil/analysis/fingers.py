@@ -26,6 +26,7 @@ _SECONDS = 0.25  # in which a sighting loses a factor of e
 _SPAN = 0.2  # longest time for which it stands
 _GAIN = 1.6  # certainty at the end of a long run of sightings; from 1, a hand has its full shape
 _ASTRAY = 0.4  # upper arms between a hand and a wrist, from which they do not move together
+_STRAY = 0.35, 0.65  # the same, from which it is not drawn: if it is nearer to the elbow, and in any case
 
 
 class _Sighting(NamedTuple):
@@ -34,6 +35,23 @@ class _Sighting(NamedTuple):
     time: float
     weight: float
     keypoints: Float32Array
+
+
+def without_stray_hands(keyframe: Keyframe) -> Keyframe:
+    """A hand begins at its wrist. Elsewhere it is a bare forearm, a face or a neighbour's: covered, but not drawn."""
+
+    def checked(person: Detection) -> Detection:
+        keypoints = np.array(person.keypoints)
+        for side, group in enumerate(HANDS):
+            joints = keypoints[[ELBOW + side, WRIST + side], :2]
+            to_elbow, to_wrist = np.hypot(*(joints - keypoints[group.start, :2]).T) / reach_of(keypoints)
+            if ((joints >= 0) & (joints < keyframe.grid[::-1])).all() and to_wrist > np.clip(to_elbow, *_STRAY):
+                keypoints[group] = 0
+        return person.drawn_with(keypoints)
+
+    return replace(
+        keyframe, detections=tuple(checked(each) if each.has_joints else each for each in keyframe.detections)
+    )
 
 
 def with_lasting_fingers(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

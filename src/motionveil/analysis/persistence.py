@@ -41,7 +41,15 @@ from .context import with_context
 from .following import followed
 from .heads import FACE_SIZE
 from .landmarks import shows_legs
-from .plausibility import has_face, share_beyond_bones, share_under, with_covered, within_frame, without_joints
+from .plausibility import (
+    has_face,
+    may_lose_head,
+    share_beyond_bones,
+    share_under,
+    with_covered,
+    within_frame,
+    without_joints,
+)
 from .tuning import INSTANT, NOISE, Tuning
 
 _CONTEXT = 2.0  # seconds before and after
@@ -189,7 +197,7 @@ def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> flo
             keypoints
         )
         steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
-    if now.person.is_truncated:  # these joints were checked against the silhouette
+    if now.person.is_truncated:  # the trunk of such a pose is partly a guess
         return steadiness
     steadiness = min(steadiness, _MISSED / 2) if _has_borrowed_arm(now, keypoints) else steadiness
     return min(steadiness, float(np.interp(share_beyond_bones(now.person, [_TORSO]), _UNEXPLAINED, (1, -1))))
@@ -395,7 +403,9 @@ def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head:
 def _is_headless(track: Sequence[_Witness], index: int) -> bool:
     """Whether somebody reaches the top of the frame without a face, and far more often than not has no head in it."""
     balance = sum(each.seconds * (each.person.is_truncated - 2 * (each.person.head is not None)) for each in track)
-    return balance > 0 and track[index].person.top <= 0 and not any(has_face(each.person) for each in track)
+    person, grid = track[index].person, track[index].grid
+    is_likely = person.is_truncated or (balance > 0 and person.top <= 0 and may_lose_head(person, grid))
+    return is_likely and not any(has_face(each.person) for each in track)
 
 
 def _is_flipped(track: Sequence[_Witness], index: int) -> bool:
@@ -431,7 +441,7 @@ def _are_alike(head: Head, other: Head) -> bool:
 def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     """A head keeps its size, its turn and its place on the body, until better evidence says otherwise."""
     now, evidence = track[index], [each.evidence * each.seconds for each in track]
-    if now.person.is_truncated or _is_headless(track, index):
+    if _is_headless(track, index):
         return replace(with_covered(now.person, None, now.person.head, now.grid), head=None)
     own = None if now.person.head is None else Head(*now.person.head)
     is_steady = len(track) == 1 or any(each.evidence > _ALONE for each in track[index : index + 2])

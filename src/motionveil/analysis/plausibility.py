@@ -82,6 +82,11 @@ def has_face(person: Detection) -> bool:
     return person.head is not None and 0 <= Head(*person.head).eyes < 1
 
 
+def may_lose_head(person: Detection, grid: tuple[int, int]) -> bool:
+    """Whether somebody's head, if any, has no face and lies on their silhouette, where `with_covered` keeps it."""
+    return person.head is None or (not has_face(person) and share_under(Head(*person.head), person, grid=grid) > 0.9)
+
+
 def without_joints(person: Detection) -> Detection:
     """Somebody with their hands alone, and with their head unless it came from the joints."""
     hands = np.array(person.keypoints)

@@ -30,7 +30,7 @@ from ..scene.scene import (
 from .bodies import GROWTH
 from .context import with_context
 from .enclosure import without_enclosed
-from .fingers import with_lasting_fingers
+from .fingers import with_lasting_fingers, without_stray_hands
 from .following import followed
 from .limbs import with_checked_limbs
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
@@ -77,7 +77,8 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
     keyframes = unblinking(map(with_checked_limbs, bridged(keyframes, tuning)), tuning)
-    windows = with_context(_with_jumps(with_lasting_limbs(voted(keyframes), tuning)), _VAGUE_SECONDS)
+    keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
+    windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
     return without_enclosed(keyframes)
 

@@ -9,9 +9,10 @@ import numpy as np
 
 from .._core.types import Float32Array, UInt8Array
 from ..imaging import components
+from ..scene.keypoints import FINGERS
 from .cloth import Cloth
 from .forearms import Forearm
-from .hands import tubes_of
+from .hands import as_points, tubes_of
 from .heads import SKIN
 from .layers import Colour, Layer, Stroke, Window, behind, direction
 from .posture import Side
@@ -49,7 +50,7 @@ def hand_of(side: Side, reach: float, scale: float) -> Layer:
 
 def traced_arms(arms: Sleeved, cloth: Cloth, scale: float) -> Iterator[Layer]:
     """Yield the sleeves of forearms, which fade into what is behind them, and then their hands."""
-    for (_, wrist, back, length, palm, _), top in (each for each in arms if each[0].length > 0.7 * each[0].palm):
+    for (_, wrist, back, length, palm, _), top in (each for each in arms if each[0].has_sleeve):
         end = Ball(wrist + length * back, 0.1 * length, 0.33 * palm + 0.05 * length)
         tube = [end, Ball(wrist + 0.52 * palm * back, 0, 0.35 * palm)]
         layer = _sleeve(tube, (wrist + back, wrist, palm / _PALM), top, cloth, scale)
@@ -62,6 +63,11 @@ def traced_arms(arms: Sleeved, cloth: Cloth, scale: float) -> Iterator[Layer]:
 
 def clothe(skin: UInt8Array, shape: UInt8Array, colours: UInt8Array, arms: Sleeved, window: Window) -> None:
     """Turn skin (h, w) that is joined to traced arms into their sleeves, and take from a shape what they replace."""
+    if not any(arm.has_sleeve for arm, _ in arms):
+        found = ((arm.hand, arm.palm) for arm, _ in arms if arm.hand is not None)
+        fingers = (Stroke(as_points(hand[[*each]]), [0.5 * palm] * 5) for hand, palm in found for each in FINGERS)
+        shape &= ~(skin & window.mask(fingers))
+        return
     hands = window.mask(Stroke([arm.wrist, arm.wrist - arm.palm * arm.back], [0.4 * arm.palm] * 2) for arm, _ in arms)
     pieces = components((skin > 127) & (shape > 30))
     joined = np.isin(pieces, np.setdiff1d(pieces[hands > 0], 0))

@@ -91,9 +91,11 @@ def protected(people: Iterable[Subject], objects: Mask, margin: float, *, is_giv
     grid, cells = (objects.shape[0], objects.shape[1]), np.zeros_like(objects)
     for person in people:
         for view in person.views:
-            body = view.without_guesses().silhouette_in(whole(grid))
-            is_unknown = view.head is None and not view.is_truncated
-            parts, most = (*HEAD, FRINGE) if is_unknown else HEAD, 0.5 if is_given else 0.0 if is_unknown else 0.25
+            body, parts = (
+                view.without_guesses().silhouette_in(whole(grid)),
+                (*HEAD, FRINGE) if view.head is None else HEAD,
+            )
+            most = 0.5 if is_given else 0.0 if view.head is None else 0.25
             is_taken = (body & objects).sum() >= most * body.sum()
             parts = tuple(range(1, FRINGE + 1)) if is_taken else parts
             # What is probably nobody, and only assumed to be there, gives way to an object that is seen.

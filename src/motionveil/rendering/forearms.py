@@ -50,6 +50,10 @@ class Forearm(NamedTuple):
         return self.wrist + self.length * self.back
 
     @property
+    def has_sleeve(self) -> bool:
+        return self.length > 0.7 * self.palm
+
+    @property
     def owner(self) -> int:
         return max(self.claims, key=lambda number: self.claims[number])
 
@@ -91,6 +95,10 @@ def _forearms(person: Silhouette, people: Sequence[Silhouette], last: Sequence[F
         near = [each for each in people if each is person or not is_lone_hand(each)]
         wrist, palm = complex(*hand[0, :2]), max(size_of_hand(hand), 1.0)
         rays = _rays(direction(wrist - complex(*hand[9, :2])))
+        if not person.has_arms:
+            yield Forearm(hand, wrist, complex(rays[0]), 0.35 * palm, palm, {person.number: 1})
+            continue
+        rays = rays[(rays / rays[0]).real > -0.1]  # no wrist bends further
         evidence = _evidence(wrist, palm * rays, near, beyond=0.8).mean(1)
         back = _mode(rays, (evidence + 0.1) ** 6 * np.exp(_STIFFNESS * (rays / rays[0]).real))
         own = Forearm(hand, wrist, back, 0, palm, {})

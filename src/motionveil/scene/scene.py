@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
-from .keypoints import BODY, ELBOW, HANDS, HIP, reach_of
+from .keypoints import BODY, HANDS, HIP, SHOULDER, reach_of
 
 PERSON, OBJECT, SIGNS = "person", "object:", ("word", "plate")
 """Labels: of people, the prefix for the classes of an object detector, and of text."""
@@ -98,7 +98,10 @@ class Detection:
         """Whether they have no head because their joints put it above the frame."""
         if self.head is not None or self.keypoints is None or not self.has_joints:
             return False
-        return bool(self.keypoints[:ELBOW, 1].mean() < 0.4 * reach_of(self.keypoints))
+        shoulders, hips = (
+            self.keypoints[each : each + 2, 1].mean() / reach_of(self.keypoints) for each in (SHOULDER, HIP)
+        )
+        return bool(self.top <= 2 and shoulders < min(0.4, hips - 1))
 
     @property
     def hands(self) -> list[Float32Array]:

@@ -19,7 +19,7 @@ from ...scene.keypoints import FAINT, PINKY, WRIST, size_of_hand
 from ...scene.scene import PERSON, Detection, Keyframe, whole
 from ..heads import with_head
 from ..landmarks import Finder, with_more_hands
-from ..plausibility import has_face, with_covered, with_outstanding_head, within_frame
+from ..plausibility import has_face, may_lose_head, with_covered, with_outstanding_head, within_frame
 from ..verification import Prober, verified
 from .adoption import with_former
 from .looks import JOINTS, Look, crop_of, is_inside
@@ -73,8 +73,9 @@ def _is_truncated(person: Detection, last: _Guesses | None, grid: tuple[int, int
     size, width = float(np.sqrt(person.silhouette.sum())), _width_at_top(person)
     if size < _SIZE * min(grid) or width < _EDGE * size or any(size_of_hand(each) > size / 3 for each in person.hands):
         return False
-    # No head comes into view before the cut has narrowed to a neck.
-    return (last is not None and width > _NECK * last.width) or _head_of(person) is None
+    # Unless somebody bends, no head comes into view before the cut has narrowed to a neck.
+    is_still_cut = last is not None and width > _NECK * last.width and may_lose_head(person, grid)
+    return is_still_cut or _head_of(person) is None
 
 
 def _width_at_top(person: Detection) -> int:
@@ -106,7 +107,7 @@ def _best_look(person: Detection, last: _Guesses | None, finder: Finder) -> tupl
     last = last or _Guesses(heights, 0 * heights, np.inf)
     heights = heights + _MEMORY * (last.heights - heights)
     guesses = [*zip(heights.round(), 2 * _CUTS, strict=True)]
-    look = cache(lambda guess: _look(person, mask, *guess, finder))
+    look = cache(lambda guess: _look(person, mask, guess[0], guess[1], finder))
     if last.scores.max() > _SETTLED and np.prod(_fit(usual := look(guesses[last.scores.argmax()]), person)) > _GOOD:
         return usual, _Guesses(heights, last.scores, _width_at_top(person))
     fits = np.array([_fit(look(each), person) for each in guesses])
