@@ -100,3 +100,7 @@ def test_a_hand_away_from_its_wrist_is_only_covered(shift: tuple[int, int], is_d
     (found,) = without_stray_hands(keyframes_of([replace(waving(), keypoints=keypoints)])[0]).detections
     assert bool(found.hands) == is_drawn
     assert np.array_equal(np.array(found.keypoints if is_drawn else found.doubted), keypoints)
+
+
+def test_a_hand_as_long_as_an_arm_is_not_drawn() -> None:
+    assert not without_stray_hands(keyframes_of([waving(turn=3)])[0]).detections[0].hands

@@ -13,11 +13,13 @@ from ..scene.keypoints import (
     ELBOW,
     HANDS,
     INDEX,
+    KNEE,
     PINKY,
     SHAPED,
     VISIBLE,
     WRIST,
     reach_of,
+    size_of_hand,
     with_sides_of,
 )
 from ..scene.scene import Detection, Keyframe
@@ -26,7 +28,8 @@ _SECONDS = 0.25  # in which a sighting loses a factor of e
 _SPAN = 0.2  # longest time for which it stands
 _GAIN = 1.6  # certainty at the end of a long run of sightings; from 1, a hand has its full shape
 _ASTRAY = 0.4  # upper arms between a hand and a wrist, from which they do not move together
-_STRAY = 0.35, 0.65  # the same, from which it is not drawn: if it is nearer to the elbow, and in any case
+_HUGE = 0.6  # longest palm, in upper arms, of somebody who is too far away for perspective to enlarge it
+_STRAY = 0.35, 0.65  # upper arms from which a hand is not drawn: if nearer to the elbow, and in any case
 
 
 class _Sighting(NamedTuple):
@@ -41,11 +44,13 @@ def without_stray_hands(keyframe: Keyframe) -> Keyframe:
     """A hand begins at its wrist. Elsewhere it is a bare forearm, a face or a neighbour's: covered, but not drawn."""
 
     def checked(person: Detection) -> Detection:
-        keypoints = np.array(person.keypoints)
+        reach = reach_of(keypoints := np.array(person.keypoints))
+        in_frame = ((keypoints[:, :2] >= 0) & (keypoints[:, :2] < keyframe.grid[::-1])).all(1)
         for side, group in enumerate(HANDS):
-            joints = keypoints[[ELBOW + side, WRIST + side], :2]
-            to_elbow, to_wrist = np.hypot(*(joints - keypoints[group.start, :2]).T) / reach_of(keypoints)
-            if ((joints >= 0) & (joints < keyframe.grid[::-1])).all() and to_wrist > np.clip(to_elbow, *_STRAY):
+            forearm = [ELBOW + side, WRIST + side]
+            to_elbow, to_wrist = np.hypot(*(keypoints[forearm] - keypoints[group.start])[:, :2].T) / reach
+            is_huge = in_frame[KNEE + side] and size_of_hand(keypoints[group]) > _HUGE * reach
+            if is_huge or (in_frame[forearm].all() and to_wrist > np.clip(to_elbow, *_STRAY)):
                 keypoints[group] = 0
         return person.drawn_with(keypoints)
 

@@ -37,7 +37,7 @@ from .layers import (
     with_shadows,
 )
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, rounded
-from .posture import LEG_ROOM, Posture, posture_of
+from .posture import Posture, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -53,6 +53,7 @@ _CALM = 0.06  # more of it for a wholly vague shape without a head, relative to 
 _CHEST = 3.5  # radii around a head within which nobody wears trousers
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _TRUNK = 2.0  # least length of a top whose hem was not seen, in lengths of an upper arm
+_LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the largest radii at hip, knee, ankle, heel and toe, in upper arms
 _LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 
 
@@ -123,7 +124,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         if head is not None:  # the parts take a dark shoulder for a leg
             window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [_CHEST * head.radius] * 2, outfit.top)])
     if pose.sides:
-        shape = _fitted(shape, part(pose.missing_parts), pose, window)
+        shape = _fitted(shape, part([_HAND, _ARM] * pose.lacks_arm), pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, shape, pose, outfit, window)
@@ -218,12 +219,12 @@ def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
 def _fitted(shape: UInt8Array, missing: UInt8Array, pose: Posture, window: Window) -> UInt8Array:
     """A silhouette that follows its bones: without bags, hair and forearms, and with a whole trunk and whole limbs.
 
-    missing: the mask of `Posture.missing_parts`.
+    missing: the mask of what may be an arm that the joints lack.
     """
     (neck, hips), stroke, reach = pose.spine, pose.stroke, pose.reach * window.scale
     arms = [each.arm for each in pose.sides if each.opacity > 0.5]
     room = [stroke(side.sleeve_ends, (0.23, 0.2) if side.opacity else (0.28, 0.26)) for side in pose.sides]
-    room += (stroke(side.leg, LEG_ROOM if side.seen > 2 else (0.5, *[0.7] * 4)) for side in pose.sides)
+    room += (stroke(side.leg, _LEG_ROOM if side.seen > 2 else (0.5, *[0.7] * 4)) for side in pose.sides)
     if all(side.seen < 2 for side in pose.sides):  # the hips are a guess then, and the torso may go on
         room.append(stroke([0.7 * neck + 0.3 * hips, hips, 3 * hips - 2 * neck], (0.5, 0.7, 1.6)))
     bend = bend_of_spine(shape, neck, hips, pose.reach, window)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array, Silhouette
+from .._core.types import Float32Array, Silhouette
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -31,13 +31,11 @@ from ..scene.keypoints import (
 from .hands import Mitten, as_points
 from .layers import Colour, Stroke
 
-_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
 _OF_LEG, _OF_AREA = 0.38, 0.37  # usual length of an upper arm, relative to a leg and to the root of the area of a body
 _FREE = 0.3  # share of an upper arm that the body leaves to the sleeve that is drawn over it
-LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the largest radii at hip, knee, ankle, heel and toe, in upper arms
 
 
 class Side(NamedTuple):
@@ -95,11 +93,9 @@ class Posture(NamedTuple):
         return sum(each.arm[0] for each in self.sides) / 2, sum(each.leg[0] for each in self.sides) / 2
 
     @property
-    def missing_parts(self) -> list[int]:
-        """The limbs of which joints show fewer than two. Nobody has a third."""
-        one, two = self.sides
-        lacks_leg = min(one.seen, two.seen) < 3 or abs(one.leg[2] - two.leg[2]) < LEG_ROOM[1] * self.reach
-        return [_HAND, _ARM] * int(min(one.opacity, two.opacity) <= 0.5) + [_LEG] * lacks_leg
+    def lacks_arm(self) -> bool:
+        """Whether joints show fewer than two. Nobody has a third."""
+        return any(each.opacity <= 0.5 for each in self.sides)
 
     def stroke(self, points: Sequence[complex], radii: Sequence[float], value: Colour | float = 255) -> Stroke:
         """A stroke whose radii are given in lengths of an upper arm."""
