@@ -104,3 +104,13 @@ def test_a_face_is_not_outvoted() -> None:
     usual = [with_head(70, eyes=0.9)] * 5
     assert np.array(at_rest([*usual, with_head(150, eyes=0.9), *usual])[5].head)[0] == pytest.approx(150)
     assert np.array(at_rest([*usual, with_head(70, 20, 0.9), *usual])[5].head)[2] == pytest.approx(20)
+
+
+@pytest.mark.parametrize(("left", "flow", "is_borrowed"), [(56, 0, True), (120, 0, False), (56, None, False)])
+def test_a_lone_hand_borrows_fingers_that_fit_it_from_its_shot(
+    left: int, flow: float | None, is_borrowed: bool
+) -> None:
+    keypoints = np.zeros_like(walker().keypoints)
+    keypoints[HANDS[0]] = np.linspace((52, 52, 1, 0), (64, 64, 1, 0), 21)
+    hand = Detection(50, 50, np.ones((16, 16), np.uint8), 0.9, keypoints=keypoints, is_hand=True)
+    assert bool(calmed([hand, hand, replace(hand, left=left, keypoints=None), hand, hand], flow).hands) == is_borrowed

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, UInt8Array
-from ..imaging import components
+from ..imaging import components, dilate
 from ..scene.keypoints import FINGERS
 from .cloth import Cloth
 from .forearms import Forearm
@@ -69,16 +69,22 @@ def clothe(skin: UInt8Array, shape: UInt8Array, colours: UInt8Array, arms: Sleev
         shape &= ~(skin & window.mask(fingers))
         return
     hands = window.mask(Stroke([arm.wrist, arm.wrist - arm.palm * arm.back], [0.4 * arm.palm] * 2) for arm, _ in arms)
-    pieces = components((skin > 127) & (shape > 30))
-    joined = np.isin(pieces, np.setdiff1d(pieces[hands > 0], 0))
-    joined = cv2.dilate(joined * np.uint8(255), np.ones((5, 5), np.uint8))
+    joined = _touching(cv2.min(skin, shape), hands)
     replaced = window.mask(Stroke([arm.wrist - 0.7 * arm.palm * arm.back] * 2, [2.3 * arm.palm] * 2) for arm, _ in arms)
     ends = np.argmin([np.hypot(*window.offsets(arm.end)) for arm, _ in arms], 0)
     cv2.copyTo(np.array([top for _, top in arms], np.uint8)[ends], joined, colours)
+    wedges = np.zeros_like(shape)
     for arm, _ in arms:
-        window.fill(replaced, arm.wrist + arm.palm * arm.back * np.array(_WEDGE), 0)
-    shape &= ~(replaced & joined)
+        window.fill(wedges, arm.wrist + arm.palm * arm.back * np.array(_WEDGE), 255)
+    rest = shape & joined & (wedges | ~replaced)
+    shape &= ~joined | (rest & _touching(rest, wedges))
     skin &= ~joined
+
+
+def _touching(shape: UInt8Array, seeds: UInt8Array) -> UInt8Array:
+    """The mask (h, w) of those pieces of a shape that meet another mask, with their soft rims."""
+    pieces = components(shape > 30)
+    return np.asarray(dilate(np.isin(pieces, np.setdiff1d(pieces[seeds > 0], 0)), 2) * np.uint8(255))
 
 
 def _sleeve(tube: Tube, bone: tuple[complex, complex, float], top: Colour, cloth: Cloth, scale: float) -> Layer:

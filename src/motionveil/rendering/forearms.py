@@ -153,7 +153,7 @@ def _same(arm: Forearm, last: Sequence[Forearm]) -> Forearm | None:
     def distance(other: Forearm) -> float:
         return abs(other.wrist - arm.wrist) + arm.palm * abs(other.back - arm.back)
 
-    return min((each for each in last if distance(each) < 1.2 * arm.palm), key=distance, default=None)
+    return min((each for each in last if distance(each) < 1.3 * min(arm.palm, each.palm)), key=distance, default=None)
 
 
 def _after(arm: Forearm, last: Sequence[Forearm], seconds: float) -> Forearm:
