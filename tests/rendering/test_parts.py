@@ -142,3 +142,8 @@ def test_a_sleeve_without_a_forearm_has_no_round_end() -> None:
         return float(drawn(replace(walker(), keypoints=keypoints))[79:83, 69:72, 2].mean())
 
     assert below_elbow(1) > 0.95 * below_elbow(0)
+
+
+def test_a_body_that_ends_by_itself_does_not_go_on_around_a_head_below_it() -> None:
+    person, other = silhouette_of(bust()), silhouette_of(Detection(80, 115, np.full((40, 40), TORSO, np.uint8), 0.9))
+    assert continued_behind(person, [other]) is person

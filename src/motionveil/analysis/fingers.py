@@ -45,7 +45,7 @@ def without_stray_hands(keyframe: Keyframe) -> Keyframe:
 
     def checked(person: Detection) -> Detection:
         reach = reach_of(keypoints := np.array(person.keypoints))
-        in_frame = ((keypoints[:, :2] >= 0) & (keypoints[:, :2] < keyframe.grid[::-1])).all(1)
+        in_frame = np.asarray(((keypoints[:, :2] >= 0) & (keypoints[:, :2] < keyframe.grid[::-1])).all(1))
         for side, group in enumerate(HANDS):
             forearm = [ELBOW + side, WRIST + side]
             to_elbow, to_wrist = np.hypot(*(keypoints[forearm] - keypoints[group.start])[:, :2].T) / reach

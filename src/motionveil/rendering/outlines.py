@@ -20,6 +20,7 @@ _SLIMMEST, _WIDEST = (1.7, 1.5, 0.9), (2.6, 2.6, 7.0)  # half their width there
 _REACH, _ROUNDING = 2.6, 0.4  # the length of an upper arm, and the blur of an outline without joints
 _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
 _TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the middle of a body from which it must have one
+_HIDDEN = 0.35, 0.55  # see `_hidden_below`: between these, a body comes to go on behind others
 _SLACK = 14.0  # by which somebody who lies or bends may be wider
 _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they cease to count as hidden
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
@@ -38,16 +39,19 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
     outlines = cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
     hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(max(outlines, key=cv2.contourArea)), _TORSO)
     person = _with_hidden(person, person.box, hull, nearer)
-    below = person.head is not None and _standing(person, Head(*person.head.tolist()), trunk)
+    below = person.head is not None and _standing(person, Head(*person.head.tolist()), trunk, nearer)
     return _with_hidden(person, *below, nearer) if below else person
 
 
-def _standing(person: Silhouette, head: Head, trunk: Mask) -> tuple[Box, UInt8Array] | None:
+def _standing(
+    person: Silhouette, head: Head, trunk: Mask, nearer: Sequence[Silhouette]
+) -> tuple[Box, UInt8Array] | None:
     """A box, and the parts (h, w) in it of the slimmest body below a head; None unless somebody may well stand so."""
     rows, columns = np.nonzero(trunk)
     down = complex(columns.mean() + person.box[0] - head.x, rows.mean() + person.box[1] - head.y)
     certainty = np.interp(min(head.down_y, direction(down).imag), _UPRIGHT, (0, 1))
     certainty *= np.interp(np.count_nonzero(person.parts == _LEG) / head.radius**2, _LEGS, (1, 0))
+    certainty *= np.interp(_hidden_below(person, nearer), _HIDDEN, (0, 1))
     if not (certainty := certainty * np.interp(len(rows) / head.radius**2, (0.5, 1.5), (0, 1))):
         return None
     top, radius = complex(head.x + down.real / 2, head.y), head.radius
@@ -59,6 +63,16 @@ def _standing(person: Silhouette, head: Head, trunk: Mask) -> tuple[Box, UInt8Ar
     window = Window(complex(*box[:2]), 1, (box[3] - box[1], box[2] - box[0]))
     parts = np.where(window.offsets(top)[1] > _DEPTHS[1] * radius, np.uint8(_LEG), np.uint8(_TORSO))
     return box, parts * (window.mask([body]) > 127)
+
+
+def _hidden_below(person: Silhouette, nearer: Sequence[Silhouette]) -> float:
+    """The share of somebody's lower outline that nearer people explain. A table, or a tile in a call, ends a body."""
+    mask, (left, top, right, bottom) = person.shares > 0.5, person.box
+    others = np.any(
+        [Detection(*each.box[:2], each.parts, 0).within((left, top + 2, right, bottom + 2)) for each in nearer], 0
+    )
+    columns = np.flatnonzero(mask.any(0))
+    return float(dilate(others, 2)[-1 - mask[::-1, columns].argmax(0), columns].mean())
 
 
 def _with_hidden(person: Silhouette, box: Box, more: UInt8Array, nearer: Sequence[Silhouette]) -> Silhouette:
