@@ -104,7 +104,7 @@ def silhouette_of(detection: Detection) -> Silhouette:
 
 @pytest.mark.parametrize(("down", "stands"), [((0, 1), True), ((1, 0), False)])
 def test_somebody_upright_has_legs_behind_a_nearer_person(down: tuple[int, int], stands: bool) -> None:
-    nearer = silhouette_of(Detection(60, 100, np.full((40, 80), TORSO, np.uint8), 0.9))
+    nearer = silhouette_of(Detection(60, 90, np.full((50, 80), TORSO, np.uint8), 0.9))
     person = continued_behind(silhouette_of(bust(down)), [nearer])
     parts = Detection(*person.box[:2], person.parts, 0).within((0, 0, *GRID))
     assert parts[120, 100] == stands * (1 + BODY_PARTS.index("leg"))
