@@ -19,7 +19,7 @@ from motionveil.analysis.poses.truncation import Continuation
 from motionveil.analysis.squares import square_of_body
 from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.scene.keypoints import ANKLE, BODY, HIP, KNEE, reach_of, with_sides_of
-from motionveil.scene.scene import FRINGE, Detection, Keyframe, cropped, whole
+from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, whole
 
 Seen = tuple[Detection, Finder]
 
@@ -142,8 +142,9 @@ def test_somebody_whose_head_is_above_the_frame_gets_their_true_legs(seen: Seen)
     rest = cropped(person.shifted(0, -top).within(whole(finder.grid)), whole(finder.grid), 0.8)
     assert rest is not None
     finder = Finder.of(np.pad(finder.picture[top:], ((0, top), (0, 0), (0, 0)), "edge"), finder.estimator)
-    keyframe = Keyframe(0, (0.0,), None, np.zeros(finder.grid, bool), (rest, person))
-    found, other = Continuation(lambda *_: [3.0] * 3)(keyframe, finder).detections
+    hair = replace(rest, cells=rest.silhouette * np.uint8(HEAD[0]))
+    keyframe = Keyframe(0, (0.0,), None, np.zeros(finder.grid, bool), (rest, person, hair))
+    found, *others = Continuation(lambda *_: [3.0] * 3)(keyframe, finder).detections
     assert found.is_truncated
     assert abs(with_sides_of(np.array(found.keypoints), truth) - truth)[HIP : ANKLE + 2, :2].max() < reach_of(truth) / 2
-    assert other is person
+    assert others == [person, hair]

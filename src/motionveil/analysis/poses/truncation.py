@@ -16,7 +16,7 @@ import numpy as np
 from ..._core.types import Float32Array, Mask, UInt8Array
 from ...networks.landmarks import POSE_PIXELS, Square
 from ...scene.keypoints import FAINT, PINKY, WRIST, size_of_hand
-from ...scene.scene import PERSON, Detection, Keyframe, whole
+from ...scene.scene import HEAD, PERSON, Detection, Keyframe, has_values, whole
 from ..heads import with_head
 from ..landmarks import Finder, with_more_hands
 from ..plausibility import has_face, may_lose_head, with_covered, with_outstanding_head, within_frame
@@ -29,6 +29,7 @@ _CUTS = 0.2, 0.27, 0.35, 0.43  # how much may be above the frame: from the shoul
 _SIDE, _SHOULDERS, _WIDTH = 1.3, 0.2, 0.23  # of the square, from crown to shoulders, and across a trunk with its arms
 _EDGE, _SIZE = 0.15, 0.15  # least width at the edge, relative to the root of the area; and that to the short side
 _FIT, _DISTINCT = 0.6, 0.4  # least IoU with the network's silhouette, and least mean of `Pose.peaks` in the frame
+_OF_HEAD = 0.4  # largest share of a trunk that the parts mistake for a head
 _NECK = 0.6  # its greatest width, relative to a trunk
 _MEMORY = 0.75  # weight of earlier keyframes
 _GOOD, _SETTLED = 0.52, 1.2  # products of IoU and peaks, now and summed so far, from which no other guess is tried
@@ -72,6 +73,8 @@ def _is_truncated(person: Detection, last: _Guesses | None, grid: tuple[int, int
         return False
     size, width = float(np.sqrt(person.silhouette.sum())), _width_at_top(person)
     if size < _SIZE * min(grid) or width < _EDGE * size or any(size_of_hand(each) > size / 3 for each in person.hands):
+        return False
+    if has_values(person.cells, HEAD).sum() > _OF_HEAD * size**2:  # a head in close-up can fit a body too
         return False
     # Unless somebody bends, no head comes into view before the cut has narrowed to a neck.
     is_still_cut = last is not None and width > _NECK * last.width and may_lose_head(person, grid)
