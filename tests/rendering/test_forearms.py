@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS, Silhouette
+from motionveil.fillers.stand_in import StandIn, _outfit_of
 from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.depth import DepthOrder
 from motionveil.rendering.figures import Outfit, layers_of
@@ -81,3 +82,9 @@ def test_a_hand_comes_out_of_a_sleeve_unless_the_real_arm_shows(has_arms: bool) 
     palm, forearm = picture_of(hand_with(100 + 150j)._replace(has_arms=has_arms))[[68, 115], 100]
     assert palm[0] > palm[2]
     assert (forearm[2] > forearm[0]) == has_arms
+
+
+def test_lone_hands_share_an_outfit_and_bodies_do_not() -> None:
+    outfits = StandIn(seed=1)._outfits()
+    assert _outfit_of(hand_with(LEFT), outfits) == _outfit_of(hand_with(RIGHT)._replace(number=2), outfits)
+    assert _outfit_of(body_at(LEFT, 1), outfits) != _outfit_of(body_at(RIGHT, 2), outfits)

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
@@ -24,7 +24,7 @@ from ..rendering.lighting import Lighting
 from ..rendering.outlines import continued_behind
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import Head
-from ..scene.scene import grid_of
+from ..scene.scene import grid_of, has_values
 
 _THING = (112, 116, 122)  # the colour of hidden objects and areas
 _RIM = 2  # cells around the cover that resampling mixes with hidden pixels
@@ -66,7 +66,7 @@ class StandIn:
                 picture = plate(canvas, hidden, flow, clip.plates[index] if clip.plates else None, labels)
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
-                dressed = [(each, outfits[(each.number - 1) % len(outfits)]) for each in people]
+                dressed = [(each, _outfit_of(each, outfits)) for each in people]
                 draw(picture, dressed, hidden, flow, float(clip.pts[index]))
                 restore_bars(picture, canvas, hidden)
                 pictures.append(imaging.resize_image(picture, frame.shape))
@@ -117,6 +117,12 @@ class Skeleton(StandIn):
                 draw_skeleton(picture, len(picture) / len(hidden), person, outfit.top)
 
         return draw
+
+
+def _outfit_of(person: Silhouette, outfits: Sequence[Outfit]) -> Outfit:
+    """All lone hands share the last outfit with a cool top. In two colours, a pair would look like two people."""
+    is_hand = has_values(person.parts, (0, 1 + BODY_PARTS.index("hand"))).all()
+    return outfits[(-2 if is_hand else person.number - 1) % len(outfits)]
 
 
 def _still(person: Silhouette) -> Silhouette:
