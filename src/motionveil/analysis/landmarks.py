@@ -387,7 +387,7 @@ class Finder:
             square = Square(
                 face[:, :2].mean(0), 1.5 * np.ptp(face[:, :2], axis=0).max(), angle_of(face[10] - face[152])
             )
-        return self._reduced(face) if confidence > 0.5 else None
+        return self._reduced(self.estimator.with_lids(self.image, face)) if confidence > 0.5 else None
 
     def _hand(self, square: Square, least: float = 0.6) -> Float32Array | None:
         """The keypoints (21, 4) of the hand in a square; None if there is none. A poor square is corrected."""

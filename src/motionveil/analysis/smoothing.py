@@ -47,8 +47,6 @@ _SHRUNK = 1.5  # factor by which the area of somebody must be larger before and 
 _JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, from which it is vague, and wholly so
 _VAGUE_SECONDS = 1.05  # before and after, over which that mean is taken
 _LOST_SECONDS = 1.25  # before and after, within which a piece must have been part of somebody
-_EYES_SECONDS = 3.0  # before and after, within which eyes are taken to be open at times
-_CLOSING = 0.35, 0.6  # by which eyes are then narrower as they begin to close, and when they are shut
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
 _BARE = 0.8  # vagueness of a steady shape without any landmarks, below those scores
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
@@ -70,8 +68,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = turned(plausible(keyframes), tuning, is_live=is_live)
     if is_live:  # the other steps would take ten more seconds
         windows = with_context(keyframes, seconds)
-        return (_without_flashes(_with_open_eyes(_smoothed(each, near), near), near) for each, near in windows)
-    keyframes = starmap(_with_open_eyes, with_context(keyframes, _EYES_SECONDS))
+        return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
     keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
@@ -115,20 +112,6 @@ def _without_dropouts(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         for each in keyframe.detections
     )
     return replace(keyframe, detections=tuple(people))
-
-
-def _with_open_eyes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Eyes are open unless they are much narrower than at other times. Their shape at rest must not show."""
-
-    def judged(person: Detection) -> Detection:
-        if person.head is None or not has_face(person):
-            return person
-        head = Head(*person.head.tolist())
-        seen = [Head(*np.array(each.head)).eyes for _, each in _track_of(person, 0, near) if has_face(each)]
-        eyes = np.interp(np.percentile(seen or [head.eyes], 90) - head.eyes, _CLOSING, (0.99, 0))
-        return replace(person, head=np.array(head._replace(eyes=float(eyes)), np.float32))
-
-    return replace(keyframe, detections=tuple(map(judged, keyframe.detections)))
 
 
 def _track_of(person: Detection, now: float, keyframes: Iterable[Keyframe]) -> list[tuple[float, Detection]]:

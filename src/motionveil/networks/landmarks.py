@@ -1,4 +1,4 @@
-"""MediaPipe's networks for landmarks: BlazePose, BlazePalm, Hands, BlazeFace and Face Mesh."""
+"""MediaPipe's networks for landmarks: BlazePose, BlazePalm, Hands, BlazeFace, Face Mesh and Iris."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from .engine import FileSource, InferenceNetwork, load_network
 from .weights import ASSETS
 
 POSE_PIXELS = 256  # along a side of what the pose network sees
+EYES = (33, 145, 133, 159), (263, 374, 362, 386)
+"""The landmarks of the right and the left eye in a face: outer corner, lower lid, inner corner and upper lid."""
 
 
 class Square(NamedTuple):
@@ -115,6 +117,17 @@ class LandmarkEstimator:
         logit, raw = sorted(self._face(_crop(image, square, 192)), key=np.size)
         return _placed(raw.reshape(-1, 3), square, 192), _sigmoid(logit).item()
 
+    def with_lids(self, image: UInt8Array, face: Float32Array) -> Float32Array:
+        """A result of `face` whose `EYES` come from a close look at each. Face Mesh leaves shut eyes open."""
+        face = face.copy()
+        for eye, way in zip(EYES, (1, -1), strict=True):  # the network knows only right eyes
+            outer, _, inner, _ = face[eye, :2]
+            x, y = way * (inner - outer)
+            square = Square((outer + inner) / 2, 2.3 * float(np.hypot(x, y)), float(np.arctan2(y, x)))
+            points = max(self._eye(_crop(image, square, 64)[:, :, ::way].copy()), key=np.size).reshape(-1, 3)[:16:4]
+            face[eye, :2] = _placed((points - 32) * np.array([way, 1, 1], np.float32) + 32, square, 64)[:, :2]
+        return face
+
     @cached_property
     def _pose(self) -> InferenceNetwork:
         outputs = "Identity", "Identity_1", "Identity_2", "Identity_3"
@@ -135,6 +148,10 @@ class LandmarkEstimator:
     @cached_property
     def _face(self) -> InferenceNetwork:
         return load_network(ASSETS / "face_landmark.tflite")
+
+    @cached_property
+    def _eye(self) -> InferenceNetwork:
+        return load_network(ASSETS / "iris_landmark.tflite")
 
 
 def _crop(image: UInt8Array, square: Square, size: int) -> Float32Array:

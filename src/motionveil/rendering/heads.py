@@ -26,8 +26,9 @@ _SEAM = 0.07  # depth within which two forms merge
 _Form = tuple[tuple[float, float, float], tuple[float, float, float], float]
 _SHAPE: tuple[_Form, ...] = (
     ((0, -0.3, -0.02), (0.9, 0.96, 1.0), 0.0),  # skull
-    ((0, 0.3, 0.27), (0.8, 0.96, 0.71), 0.2),  # face
-    ((0, 0.22, -0.17), (0.7, 0.86, 0.66), 0.1),  # nape
+    ((0, 0.26, 0.27), (0.79, 0.91, 0.69), 0.22),  # face
+    ((0, 0.62, 0.52), (0.6, 0.59, 0.45), 0.2),  # chin
+    ((0, 0.15, -0.15), (0.68, 0.8, 0.66), 0.12),  # nape
 )
 _EARS = tuple(((side * 0.85, 0.17, -0.03), (0.13, 0.26, 0.16), 0.15) for side in (-1, 1))
 _NOSE = ((0, 0.21, 0.97), (0.125, 0.26, 0.13), 0.5), ((0, 0.38, 0.99), (0.19, 0.1, 0.12), 0.0)
@@ -51,7 +52,7 @@ class Heads:
         """Draw a head, for a picture with `scale` pixels per cell."""
         centre, right = complex(head.x, head.y), direction(complex(head.down_x, head.down_y)) * -1j
         window, turned = Window.around([centre], 1.5 * head.radius, scale, (28, 176)), complex(*head[5:7]) / right
-        ahead = unit(np.array([turned.real, 0.7 * turned.imag, head.ahead_z or 1e-3]))
+        ahead = unit(np.array([turned.real, 0.9 * turned.imag, head.ahead_z or 1e-3]))
         yaw = np.arctan2(ahead[0], -ahead[2])
         sideways = np.array([np.cos(yaw), 0, np.sin(yaw)])
         upright = np.array([[right.real, right.imag, 0], [-right.imag, right.real, 0], [0, 0, 1]])
@@ -61,7 +62,7 @@ class Heads:
         rim, z, normals = _cast(x, y, (*_SHAPE, *details), axes)
         u, v, w = (a * x + b * y + c * z for a, b, c in axes.tolist())
         level = int(np.clip(np.log2(_ROWS / 3 / size), 0, 3))
-        expression = (round(2 * head.eyes), round(7 * head.mouth)) if head.eyes >= 0 else (None, 0)
+        expression = (round(3 * head.eyes), round(7 * head.mouth)) if head.eyes >= 0 else (None, 0)
         rows = len(surface := self._surface(level, *expression))
         column, row = cv2.phase(-w, -u) * (rows / np.pi) - 0.5, (v / _REACH + 1) * (rows / 2) - 0.5
         colours = cv2.remap(surface, column, row, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
@@ -72,7 +73,7 @@ class Heads:
         return Layer(window, cv2.merge([pixels, cv2.convertScaleAbs(np.maximum(depth, 0))]), _EDGE)
 
     def _painted(self, level: int, eyes: int | None, mouth: int) -> UInt8Array:
-        """(n, 2 n, 4): colours, and how far hair stands out. eyes: 0 to 2, None for no face."""
+        """(n, 2 n, 4): colours, and how far hair stands out. eyes: 0 to 3, None for no face."""
         if level:
             return np.asarray(cv2.pyrDown(self._surface(level - 1, eyes, mouth)))
         v = np.linspace(-_REACH, _REACH, _ROWS, dtype=np.float32)[:, None]
@@ -81,7 +82,7 @@ class Heads:
             return _scalp(longitude, v)
         surface, front = self._surface(0, None, 0).copy(), np.s_[_ROWS // 3 :, 2 * _ROWS // 3 : -2 * _ROWS // 3]
         colours = surface[front].astype(np.float32)
-        _paint_face(colours, longitude[front], v[front[0]], eyes / 2, mouth / 7)
+        _paint_face(colours, longitude[front], v[front[0]], eyes / 3, mouth / 7)
         surface[front] = cv2.convertScaleAbs(colours)
         return surface
 
@@ -135,8 +136,8 @@ def _scalp(longitude: Float32Array, v: Float32Array) -> UInt8Array:
 
 def _paint_face(colours: Float32Array, signed: Float32Array, v: Float32Array, eyes: float, mouth: float) -> None:
     """Paint a face at coordinates from its middle, sideways and down. eyes, mouth: how far they are open, 0 to 1."""
-    u, lips = np.abs(signed), 0.7 + 0.08 * mouth - 0.65 * signed**2
-    eye, arch = u - 0.37, v + 0.02 - (2.2 * eyes - 1.2) * (u - 0.37) ** 2
+    u, lips = np.abs(signed), 0.7 + 0.06 * mouth - 0.65 * signed**2
+    eye, arch = u - 0.37, v - 0.04 + 0.05 * eyes - (2.4 * eyes - 1.4) * (u - 0.37) ** 2 - 0.05 * (u - 0.37)
     lids = _oval(eye, arch, 0.16, 0.008 + 0.055 * eyes)
     _paint(colours, 1.6 * _oval(u - 0.33, v + 0.06, 0.3, 0.22), _SHADE, 0.65)
     _paint(colours, _oval(u - 0.55, v - 0.38, 0.32, 0.28), _LIPS, 0.35)
@@ -145,11 +146,13 @@ def _paint_face(colours: Float32Array, signed: Float32Array, v: Float32Array, ey
     _paint(colours, 2 * _oval(u - 0.075, v - 0.45, 0.05, 0.025), _MOUTH, 0.7)
     _paint(colours, 5 * _oval(eye, arch + 0.02, 0.19, 0.024 + 0.05 * eyes), HAIR, 0.85)
     _paint(colours, 6 * lids, _WHITE, 0.7 * eyes)
-    _paint(colours, 8 * np.minimum(lids, _oval(eye, v + 0.03, 0.085, 0.085)), _EYE)
+    _paint(colours, 8 * np.minimum(lids, _oval(eye, v + 0.02, 0.085, 0.085)), _EYE)
     _paint(colours, 2 * np.minimum(lids, _oval(abs(signed + 0.025) - 0.37, v + 0.04, 0.02, 0.02)), _WHITE, 0.8 * eyes)
-    _paint(colours, 2.5 * _oval(u - 0.39, v + 0.235 - 0.9 * (u - 0.39) ** 2, 0.26, 0.05), HAIR, 0.8)
-    _paint(colours, 4 * _oval(u, v - lips - 0.01, 0.29, 0.09 + 0.12 * mouth), _LIPS, 0.8)
-    _paint(colours, 4 * _oval(u, v - lips, 0.31 - 0.07 * mouth, 0.016 + 0.13 * mouth), _MOUTH, 0.85)
+    _paint(colours, 2.5 * _oval(u - 0.4, v + 0.25 - 0.8 * (u - 0.34) ** 2, 0.26, 0.046), HAIR, 0.8)
+    _paint(colours, 4 * _oval(u, v - lips - 0.01, 0.3, 0.09 + 0.1 * mouth), _LIPS, 0.8)
+    _paint(colours, 4 * (gap := _oval(u, v - lips, 0.32 - 0.04 * mouth, 0.016 + 0.11 * mouth)), _MOUTH, 0.85)
+    teeth = np.minimum(6 * gap - 0.8, 50 * (lips + 0.02 - 0.055 * mouth - v))
+    _paint(colours, teeth, _WHITE, min(0.85, 3 * mouth))
 
 
 def _oval(x: np.ndarray, y: np.ndarray, width: float, height: float) -> Float32Array:
