@@ -15,7 +15,7 @@ from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
 from ..rendering.dissolve import Dissolve
 from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of
-from ..rendering.focus import Figure, Focus
+from ..rendering.focus import Figure, Focus, set_apart
 from ..rendering.forearms import Forearms
 from ..rendering.heads import Heads
 from ..rendering.layers import Colour
@@ -74,11 +74,11 @@ class StandIn:
 
     def _outfits(self) -> list[Outfit]:
         generator = np.random.default_rng(self.seed)
-        cool, warm, trousers = (
-            generator.permutation(each).tolist() for each in map(np.array, (COOL_TOPS, WARM_TOPS, TROUSERS))
-        )
         # Neighbours differ clearly. Cool tops come first, as hands stand out from them.
-        tops = [top for pair in zip(cool, warm, strict=True) for top in pair]
+        tops, trousers = (
+            np.stack([generator.permutation(np.array(each)) for each in pair], 1).reshape(-1, 3).tolist()
+            for pair in ((COOL_TOPS, WARM_TOPS), TROUSERS)
+        )
         outfits = [*map(Outfit, tops * len(trousers), trousers * len(tops))]
         return outfits[:1] if self.same_colours else outfits
 
@@ -102,7 +102,7 @@ class StandIn:
                 behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
                 figures.append(Figure(person, [*map(lighting.exposed, layers)]))
-            focus(picture, figures, hidden, flow, time)
+            focus(picture, [*set_apart(figures)], hidden, flow, time)
             dissolve(picture, [each.person for each in figures], hidden, flow, time)
 
         return draw

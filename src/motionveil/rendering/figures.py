@@ -43,7 +43,7 @@ from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
 WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
-TROUSERS = ((58, 74, 110), (54, 54, 62), (68, 78, 96))
+TROUSERS = ((54, 54, 62), (82, 82, 66)), ((52, 64, 104), (70, 94, 124))  # for cool tops, and for warm ones
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth

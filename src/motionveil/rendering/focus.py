@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
@@ -13,13 +13,15 @@ from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
 from ..scene.keypoints import Head
 from ..scene.motion import warped
-from .layers import Layer, blurred, lay
+from ..scene.scene import intersection
+from .layers import Layer, blurred, lay, shaded
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
 _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
 _SECONDS = 0.15  # over which the vaguest figures are averaged
 _SCALE = 0.4  # pixels per cell of blurred figures
+_APART, _SHADOW = 0.08, 0.8  # the width of the shadow on a figure, relative to its size, and its darkness
 _RIM = 8  # cells in which they fade towards the edge of the cover
 
 
@@ -35,6 +37,14 @@ class Figure(NamedTuple):
         size = float(np.sqrt(self.person.shares.sum()))
         widest = min(_BLUR * size, _WIDEST * min(self.person.grid) + _TOLERANCE)
         return max(0.0, self.person.vagueness * widest - _TOLERANCE)
+
+
+def set_apart(figures: Sequence[Figure]) -> Iterator[Figure]:
+    """Yield figures, from back to front, whose bodies are darker beside nearer ones. Or their legs would fuse."""
+    for index, (person, (body, *rest)) in enumerate(figures, 1):
+        nearer = (each for each in figures[index:] if intersection(each.person.box, person.box))
+        casters = (each.layers[0]._replace(opacity=max(0, 1 - each.blur / _SHARP)) for each in nearer)
+        yield Figure(person, [shaded(body, casters, _APART * float(np.sqrt(person.shares.sum())), 0, _SHADOW), *rest])
 
 
 class Focus:

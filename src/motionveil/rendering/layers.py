@@ -133,15 +133,21 @@ def behind(layer: Layer, front: Layer, share: float) -> Layer:
 
 def with_shadows(layers: Sequence[Layer], distance: float) -> Iterator[Layer]:
     """Yield layers, from back to front, with the shadows of those in front. distance: between them, in cells."""
-    casters = [(_opacity(each), each.window) for each in layers[1:]]
-    for index, layer in enumerate(layers):
-        window = layer.window._replace(origin=layer.window.origin + distance * complex(*LIGHT[:2]))
-        shapes = [window.view(*each) for each in casters[index:]]
-        if shapes and (shape := np.max(shapes, 0)).any():
-            sigma = min(0.7 * distance * window.scale, 0.1 * max(window.shape))
-            light = cv2.cvtColor(cv2.convertScaleAbs(blurred(shape, sigma), None, -_SHADOW, 255), cv2.COLOR_GRAY2RGBA)
-            layer = layer._replace(pixels=cv2.multiply(layer.pixels, light, scale=1 / 255))
-        yield layer
+    return (shaded(layer, layers[index:], distance) for index, layer in enumerate(layers, 1))
+
+
+def shaded(layer: Layer, casters: Iterable[Layer], distance: float, slant: float = 1.0, depth: float = _SHADOW) -> Layer:
+    """A layer with the shadows of others, which are so many cells in front of it.
+
+    slant: 1 for the shadow of the light, and 0 for one all around. depth: its darkness, from 0 to 1.
+    """
+    window = layer.window._replace(origin=layer.window.origin + slant * distance * complex(*LIGHT[:2]))
+    shapes = [window.view(_opacity(each), each.window) for each in casters]
+    if not (shapes and (shape := np.max(shapes, 0)).any()):
+        return layer
+    sigma = min(0.7 * distance * window.scale, 0.1 * max(window.shape))
+    light = cv2.cvtColor(cv2.convertScaleAbs(blurred(shape, sigma), None, -depth, 255), cv2.COLOR_GRAY2RGBA)
+    return layer._replace(pixels=cv2.multiply(layer.pixels, light, scale=1 / 255))
 
 
 def _opacity(layer: Layer) -> UInt8Array:
