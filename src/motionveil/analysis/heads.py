@@ -78,7 +78,10 @@ def head_of_face(face: Float32Array) -> Head:
 
     right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
     corners, lids = np.linalg.norm([face[eye[:2], :2] - face[eye[2:], :2] for eye in EYES], axis=2).sum(0)
-    eyes, mouth = np.interp(lids, np.multiply(corners, _LIDS), (0, 0.99)), np.interp(distance(13, 14) / width, _LIPS, (0, 1))
+    eyes, mouth = (
+        np.interp(lids, np.multiply(corners, _LIDS), (0, 0.99)),
+        np.interp(distance(13, 14) / width, _LIPS, (0, 1)),
+    )
     ahead = unit(np.cross(down, right))
     centre = ((face[454] + face[234]) / 2 - width * (0.14 * down + 0.07 * ahead))[:2]
     ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway

@@ -15,7 +15,7 @@ from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
 from ..rendering.dissolve import Dissolve
 from ..rendering.figures import COOL_TOPS, TROUSERS, WARM_TOPS, Outfit, layers_of
-from ..rendering.focus import Figure, Focus, set_apart
+from ..rendering.focus import Figure, Focus
 from ..rendering.forearms import Forearms
 from ..rendering.heads import Heads
 from ..rendering.layers import Colour
@@ -99,10 +99,10 @@ class StandIn:
                 person = continued_behind(seen, (each for each, _ in people[index:]))
                 outfit = Outfit(tops[seen.number], usual.trousers, [(arm, tops[arm.owner]) for arm in arms])
                 (cloth := clothes[person.number]).advance(person, flow, time)
-                behind = [Head(*each.head.tolist()) for each, _ in figures if each.head is not None]
+                behind = [Head(*each.head.tolist()) for each, *_ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)
                 figures.append(Figure(person, [*map(lighting.exposed, layers)]))
-            focus(picture, [*set_apart(figures)], hidden, flow, time)
+            focus(picture, figures, hidden, flow, time)
             dissolve(picture, [each.person for each in figures], hidden, flow, time)
 
         return draw

@@ -56,11 +56,13 @@ class Waist(NamedTuple):
         centre: Of the silhouette.
         share: Of legs in it; 0 if it fills the frame.
         axis: From the centre of the rest to that of the legs.
+        spine: The unit vector from the head to the centre; 0 if there is no head.
     """
 
     centre: complex
     share: float
     axis: complex
+    spine: complex = 0j
 
     @classmethod
     def of(cls, person: Silhouette) -> Waist:
@@ -69,7 +71,8 @@ class Waist(NamedTuple):
         above, below = (complex(each["m10"], each["m01"]) / (each["m00"] or 1) for each in (top, legs))
         share = legs["m00"] / (top["m00"] + legs["m00"] or 1)
         centre = complex(*person.box[:2]) + above + share * (below - above)
-        return cls(centre, share * _trust_in_parts(person), below - above)
+        spine = 0j if person.head is None else direction(centre - complex(*person.head[:2]))
+        return cls(centre, share * _trust_in_parts(person), below - above, spine)
 
     @property
     def middle(self) -> complex:
@@ -78,8 +81,9 @@ class Waist(NamedTuple):
     def after(self, last: Waist, memory: float) -> Waist:
         """The mean with an earlier one of this weight. Parts change from one keyframe to the next; clothes do not."""
         now, then = (weight * each.share * (1 - each.share) for each, weight in ((self, 1 - memory), (last, memory)))
-        axis = (now * self.axis + then * last.axis) / (now + then) if now + then else 1j
-        return Waist(self.centre, self.share + memory * (last.share - self.share), axis)
+        turn = self.spine * last.spine.conjugate() or 1  # clothes turn with somebody who falls or tumbles
+        axis = (now * self.axis + then * last.axis * turn) / (now + then) if now + then else 1j
+        return self._replace(share=self.share + memory * (last.share - self.share), axis=axis)
 
 
 class Cloth:

@@ -36,21 +36,21 @@ from .layers import (
     slopes,
     with_shadows,
 )
-from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, rounded
+from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
 from .posture import Posture, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
 COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (128, 140, 162))
 WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
-TROUSERS = ((54, 54, 62), (82, 82, 66)), ((52, 64, 104), (70, 94, 124))  # for cool tops, and for warm ones
+TROUSERS = ((54, 54, 62), (80, 58, 72)), ((52, 64, 104), (70, 94, 124))  # for cool tops, and for warm ones
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
 _NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
 _DISTANT = 24  # height in cells below which a head is less than three cells wide
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
 _CALM = 0.06  # more of it for a wholly vague shape without a head, relative to the root of its area
-_CHEST = 3.5  # radii around a head within which nobody wears trousers
+_CHEST = 2.0, 3.5  # radii around a head within which nobody wears trousers: lying, and upright
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _TRUNK = 2.0  # least length of a top whose hem was not seen, in lengths of an upper arm
 _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the largest radii at hip, knee, ankle, heel and toe, in upper arms
@@ -122,7 +122,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         if not is_lone_hand(person):  # the parts take a dark sleeve for a leg
             add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit[:2])
         if head is not None:  # the parts take a dark shoulder for a leg
-            window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [_CHEST * head.radius] * 2, outfit.top)])
+            chest = head.radius * float(np.interp(cloth.waist.spine.imag, (0, 0.6), _CHEST))
+            window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [chest] * 2, outfit.top)])
     if pose.sides:
         shape = _fitted(shape, part([_HAND, _ARM] * pose.lacks_arm), pose, window)
         faces = window.mask(Stroke([complex(each.x, each.y)] * 2, [1.1 * each.radius] * 2) for each in pose.others)
@@ -156,7 +157,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     if skin.any():
         share = ((blurred(skin, 1.0) - np.float32(128)) * np.float32(max(sigma, 1) / 128) + 0.5).clip(0, 1)
         pixels = cv2.blendLinear(cv2.multiply(on_skin(light), (*SKIN, 0), scale=1 / 200), pixels, share, 1 - share)
-    return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma)
+    fading = None if head is None or pose.sides else open_end(shape, head, cloth.waist.share, window, person.grid)
+    return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma, fading=fading)
 
 
 def _with_hair(colours: UInt8Array, head: UInt8Array, whole: UInt8Array, person: Silhouette, size: float) -> UInt8Array:

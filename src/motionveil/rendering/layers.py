@@ -136,7 +136,9 @@ def with_shadows(layers: Sequence[Layer], distance: float) -> Iterator[Layer]:
     return (shaded(layer, layers[index:], distance) for index, layer in enumerate(layers, 1))
 
 
-def shaded(layer: Layer, casters: Iterable[Layer], distance: float, slant: float = 1.0, depth: float = _SHADOW) -> Layer:
+def shaded(
+    layer: Layer, casters: Iterable[Layer], distance: float, slant: float = 1.0, depth: float = _SHADOW
+) -> Layer:
     """A layer with the shadows of others, which are so many cells in front of it.
 
     slant: 1 for the shadow of the light, and 0 for one all around. depth: its darkness, from 0 to 1.

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Mask, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import Head
 from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
@@ -21,6 +21,8 @@ _REACH, _ROUNDING = 2.6, 0.4  # the length of an upper arm, and the blur of an o
 _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
 _TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the middle of a body from which it must have one
 _HIDDEN = 0.35, 0.55  # see `_hidden_below`: between these, a body comes to go on behind others
+_BUST = 7.5, 9.5  # depths of its end between which a body ceases to be a bust
+_CLOSE = 0.1, 0.13  # the same for the radius of its head, relative to the short side; a close-up may end with an arm
 _SLACK = 14.0  # by which somebody who lies or bends may be wider
 _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they cease to count as hidden
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
@@ -28,6 +30,7 @@ _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they 
 _FAR, _SLENDER, _LARGE, _LIMB = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32), (0.4, 0.7)
 
 _HALF_TRUNK, _BEND = (0.3, 0.45), 0.3  # where a trunk in profile ends, and the most that it bends; in upper arms
+_SHIN = 0.06  # its least radius, in roots of the area
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
 
@@ -38,9 +41,20 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
         return person
     outlines = cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
     hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(max(outlines, key=cv2.contourArea)), _TORSO)
+    _add_thighs(hull, person)
     person = _with_hidden(person, person.box, hull, nearer)
     below = person.head is not None and _standing(person, Head(*person.head.tolist()), trunk, nearer)
     return _with_hidden(person, *below, nearer) if below else person
+
+
+def _add_thighs(trunk: UInt8Array, person: Silhouette) -> None:
+    """Paint legs into the parts (h, w) of a trunk, from its lower end to those of somebody that are cut off from it."""
+    pieces = components(person.shares > 0.5)
+    rows, columns = np.nonzero(trunk)
+    for number in np.setdiff1d(pieces[person.parts == _LEG], [0, *np.unique(pieces[rows, columns])]):
+        _, radius, _, place = cv2.minMaxLoc(distance_transform(pieces == number))
+        if person.parts[place[::-1]] == _LEG and radius > _SHIN * person.shares.sum() ** 0.5:
+            cv2.line(trunk, place, (int(columns.mean()), int(rows[-1])), _LEG, round(2 * radius))
 
 
 def _standing(
@@ -116,6 +130,25 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     # A head that is too large would melt arms and legs.
     sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * area**0.5)
     return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
+
+
+def open_end(shape: UInt8Array, head: Head, legs: float, window: Window, grid: tuple[int, int]) -> Float32Array | None:
+    """The opacity (h, w) of a bust, which fades below; None for any other mask (h, w). legs: their share in it.
+
+    The edge of the table or seat in front of it lies under the cover. With a sharp end, it would float.
+    """
+    depths = window.offsets(complex(head.x, head.y))[1] / head.radius
+    evidence = (
+        (legs, (0.08, 0.2)),
+        (head.radius / min(grid), _CLOSE),
+        (depths[shape.max(1) > 127].max(initial=0), _BUST),
+    )
+    certainty = np.interp(head.down_y, _UPRIGHT, (0, 1)) * np.prod([np.interp(*each, (1, 0)) for each in evidence])
+    if not certainty:
+        return None
+    radius, beyond = head.radius * window.scale, ~np.maximum.accumulate(shape[::-1])[::-1]
+    ends = blurred(cv2.blur(beyond, (1, 2 * int(1.3 * radius) + 1), borderType=cv2.BORDER_REPLICATE), 0.2 * radius)
+    return np.asarray(1 - certainty * (ends / 120).clip(0, 1) * (depths - 2).clip(0, 1), np.float32)
 
 
 def bend_of_spine(shape: UInt8Array, neck: complex, hips: complex, reach: float, window: Window) -> complex:
