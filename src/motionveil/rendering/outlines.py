@@ -30,7 +30,7 @@ _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they 
 _FAR, _SLENDER, _LARGE, _LIMB = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32), (0.4, 0.7)
 
 _HALF_TRUNK, _BEND = (0.3, 0.45), 0.3  # where a trunk in profile ends, and the most that it bends; in upper arms
-_SHIN = 0.06  # its least radius, in roots of the area
+_PIECE = 0.06  # least share of a silhouette that is joined to the rest behind others; less may be their shoe
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
 
@@ -41,20 +41,22 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
         return person
     outlines = cv2.findContours(trunk.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]
     hull = cv2.fillConvexPoly(np.zeros_like(person.parts), cv2.convexHull(max(outlines, key=cv2.contourArea)), _TORSO)
-    _add_thighs(hull, person)
+    _join_pieces(hull, person)
     person = _with_hidden(person, person.box, hull, nearer)
     below = person.head is not None and _standing(person, Head(*person.head.tolist()), trunk, nearer)
     return _with_hidden(person, *below, nearer) if below else person
 
 
-def _add_thighs(trunk: UInt8Array, person: Silhouette) -> None:
-    """Paint legs into the parts (h, w) of a trunk, from its lower end to those of somebody that are cut off from it."""
-    pieces = components(person.shares > 0.5)
-    rows, columns = np.nonzero(trunk)
-    for number in np.setdiff1d(pieces[person.parts == _LEG], [0, *np.unique(pieces[rows, columns])]):
-        _, radius, _, place = cv2.minMaxLoc(distance_transform(pieces == number))
-        if person.parts[place[::-1]] == _LEG and radius > _SHIN * person.shares.sum() ** 0.5:
-            cv2.line(trunk, place, (int(columns.mean()), int(rows[-1])), _LEG, round(2 * radius))
+def _join_pieces(parts: UInt8Array, person: Silhouette) -> None:
+    """Paint into a map (h, w) of parts what leads from the large pieces of somebody to the largest."""
+    pieces, depths = components(mask := person.shares > 0.5), distance_transform(np.pad(mask, 1))[1:-1, 1:-1]
+    sizes = np.bincount(pieces[mask])
+    own = depths * (pieces == sizes.argmax())
+    core = np.argwhere(own > 0.6 * own.max())[:, ::-1]
+    for number in np.setdiff1d(np.flatnonzero(sizes > _PIECE * sizes.sum()), sizes.argmax()):
+        _, radius, _, (x, y) = cv2.minMaxLoc(depths, (pieces == number).view(np.uint8))
+        end = core[np.linalg.norm(core - (x, y), axis=1).argmin()]
+        cv2.line(parts, (x, y), end.tolist(), _LEG if person.parts[y, x] == _LEG else _TORSO, round(2 * radius))
 
 
 def _standing(
