@@ -34,6 +34,7 @@ from .keyframes import (
     owners_of,
     places_of,
     stretches_of,
+    swings,
     unexplained,
 )
 from .landmarks import Finder, with_colours, with_landmarks
@@ -195,7 +196,8 @@ class Analyser:
         # A millisecond allows for rounded times.
         seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
         is_long = len(frames) > self.every
-        is_long |= 2 * seconds > self.tuning.keyframe_seconds and gestures(first.detections, last.detections)
+        is_fast = (each(first.detections, last.detections) for each in (gestures, swings))
+        is_long |= 2 * seconds > self.tuning.keyframe_seconds and any(is_fast)
         moves = (imaging.differs(each.picture, first.frame.picture, self.tuning.changed_level).any() for each in frames)
         is_long = is_long or (seconds > self.tuning.keyframe_seconds and any(moves))
         if not is_long and not any(check(each).is_gone for each in range(len(both))):

@@ -15,14 +15,16 @@ from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, with_motion
 from ..imaging import differs
-from ..scene.keypoints import size_of_hand
+from ..scene.keypoints import ANKLE, VISIBLE, WRIST, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import FLOW_STEPS, on_grid, warped
-from ..scene.scene import Box, Detection, grid_of, slices
+from ..scene.scene import PERSON, Box, Detection, grid_of, slices
+from .bodies import TRUNK
 from .exposure import brightened, well_exposed
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
 _FADE = 5  # frames over which a slow dissolve is measured, in each direction
+_SWING, _REACH = 1.0, 14  # upper arms by which a limb that swings moves, and their least length in cells
 _MAX_STRETCH = 32  # frames, which bounds the memory at any frame rate
 
 Neighbour = tuple[UInt8Array, UInt8Array, Float32Array]  # a `Frame.picture`, its `owners_of`, and the flow to it
@@ -152,6 +154,30 @@ def gestures(first: Sequence[Detection], last: Sequence[Detection]) -> bool:
         for own, others in (hands, hands[::-1])
         for hand in own
     )
+
+
+def swings(first: Sequence[Detection], last: Sequence[Detection]) -> bool:
+    """Whether a limb moves far between two keyframes. It goes along an arc, and may turn back on the way."""
+    before, after = [*_free_bodies(first)], [*_free_bodies(last)]
+    for own in before if after else ():
+        steps = np.array([(each - own)[TRUNK, :2].mean(0) for each in after])
+        nearest, reach = int(np.linalg.norm(steps, axis=1).argmin()), reach_of(own)
+        if reach >= _REACH and np.linalg.norm(steps[nearest]) < 2 * reach:
+            ends = np.stack([own, with_sides_of(after[nearest], own)])[:, [WRIST, WRIST + 1, ANKLE, ANKLE + 1]]
+            ways = np.linalg.norm(ends[1, :, :2] - ends[0, :, :2] - steps[nearest], axis=1)
+            if (ways[ends[..., 2].min(0) >= VISIBLE] > _SWING * reach).any():
+                return True
+    return False
+
+
+def _free_bodies(found: Sequence[Detection]) -> Iterator[Float32Array]:
+    """Yield the keypoints of those with nobody at their trunk. In an embrace, joints jump without any motion."""
+    for person in (each for each in found if each.has_joints):
+        room = round(reach_of(keypoints := np.array(person.keypoints)))
+        x, y = keypoints[TRUNK, :2].mean(0).astype(int).tolist()
+        others = (each for each in found if each is not person and each.label == PERSON)
+        if all(each.silhouette_in((x - room, y - room, x + room, y + room)).sum() <= room**2 / 4 for each in others):
+            yield keypoints
 
 
 def owners_of(people: Sequence[Detection], grid: tuple[int, int]) -> UInt8Array:

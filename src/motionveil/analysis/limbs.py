@@ -6,6 +6,7 @@ nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 import cv2
@@ -25,6 +26,7 @@ _FLESH = 0.7, 0.5  # widths of what the outline of a trunk explains, and of what
 _FOREARM, _THIGH, _SHIN = 0.45, 1.0, 0.85  # least lengths for a confirmation; a shorter bone fits anywhere
 _ON_ARM, _ON_LEG = 0.6, 0.8  # least shares of bones that lie on their piece
 _BEYOND = 0.12  # largest share of the legs that is far from all bones; with more, both may lie on one leg
+_STRETCHED = 1.3, 2.2  # least distances from a shoulder to its wrist, and from a hip to its ankle
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
 _ROOM = 0.15  # around a forearm, within which somebody must be
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
@@ -42,6 +44,13 @@ def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
         return _with_confirmed(person, keyframe.grid)
 
     return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+
+
+def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, int]) -> bool:
+    """Whether one of `LIMBS` is straight, and lies on a piece of the silhouette of its own, as in a jab or a kick."""
+    keypoints, joints = np.array(person.keypoints), np.array([limb[0] - 2, *limb[:2]])
+    is_on = _values_at(_along(keypoints[joints[1:]], grid), _unexplained(person, keypoints, joints), person)
+    return bool(_length(keypoints, joints[::2]) >= _STRETCHED[limb[0] >= HIP] and is_on.sum() > _ON_ARM * len(is_on))
 
 
 def _without_stunted_leg(person: Detection, grid: tuple[int, int]) -> Detection:

@@ -35,6 +35,7 @@ from .following import followed
 from .limbs import with_checked_limbs
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
+from .spikes import SPIKE_SECONDS, without_spikes
 from .tuning import CERTAIN, INSTANT, Tuning
 from .turns import turned
 from .votes import voted
@@ -75,6 +76,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
     keyframes = unblinking(map(with_checked_limbs, bridged(keyframes, tuning)), tuning)
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
+    keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
     return without_enclosed(keyframes)

@@ -16,7 +16,7 @@ class Tuning:
     """
 
     # Keyframes
-    keyframe_seconds: float = 0.2  # longest time between keyframes while anything moves; half of it for hands
+    keyframe_seconds: float = 0.2  # longest time between keyframes while anything moves; half of it for fast limbs
     thorough_seconds: float = 0.8  # longest time between looks of DINOv2 and at full resolution
     unexplained_level: int = 28  # difference from both neighbouring keyframes that makes a frame a keyframe
     unexplained_share: float = 0.02  # share of a frame that, if unexplained, gets a glance as a whole

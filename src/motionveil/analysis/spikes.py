@@ -1,0 +1,65 @@
+"""No limb darts away and back within an instant. The votes cannot mend that, as whatever moves has only its own."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from .._core.types import Float32Array
+from ..scene.keypoints import HANDS, HIP, LIMBS, VISIBLE, reach_of, with_sides_of
+from ..scene.scene import Detection, Keyframe
+from .limbs import is_stretched_out
+from .plausibility import corrected
+
+SPIKE_SECONDS = 0.45  # before and after, which hold two keyframes each
+_DETOUR, _ACCELERATION = 0.4, 120.0  # of a spike, at least: in upper arms, and in these per square second (about 4 g)
+_Sample = tuple[float, Float32Array]  # a time, and the keypoints (64, 4) then
+
+
+def without_spikes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """Put such limbs on the way between their places in the keyframes before and after. They stay covered."""
+    index = near.index(keyframe)
+    window = [near[each] if 0 <= each < len(near) else None for each in range(index - 2, index + 3)]
+    people = (_mended(each, window, keyframe.grid) if each.has_joints else each for each in keyframe.detections)
+    return replace(keyframe, detections=tuple(people))
+
+
+def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[int, int]) -> Detection:
+    keypoints, samples = np.array(person.keypoints), [_sample_of(person, each) for each in window]
+    first, now, last = samples[1:4]
+    if not (first and now and last):
+        return person
+    before, after = now[0] - first[0], last[0] - now[0]
+    for limb in LIMBS:
+        detours = [_detour(samples[start : start + 3], limb) for start in range(3)]
+        # Beside a spike, a true place looks like a smaller one.
+        is_spike = detours[1] >= max(*detours, _DETOUR, _ACCELERATION * before * after / 2)
+        has_fingers = limb[0] < HIP and keypoints[HANDS[limb[0] % 2].start, 2] >= VISIBLE
+        if is_spike and not (has_fingers or is_stretched_out(person, limb, grid)):
+            between = first[1] + before / (before + after or 1) * (last[1] - first[1])
+            keypoints[limb, :2] = between[limb, :2] + _root(keypoints - between, limb)
+            keypoints[limb, 3] = between[limb, 3]
+    return corrected(person, keypoints, grid)
+
+
+def _sample_of(person: Detection, keyframe: Keyframe | None) -> _Sample | None:
+    for other in keyframe.detections if keyframe else ():
+        if keyframe and other.track == person.track and other.has_joints:
+            return keyframe.time, with_sides_of(np.array(other.keypoints), np.array(person.keypoints))
+    return None
+
+
+def _root(keypoints: Float32Array, limb: Sequence[int]) -> Float32Array:
+    """The x and y of the middle of the shoulders, or of the hips."""
+    return np.asarray(keypoints[[limb[0] - 2, (limb[0] - 2) ^ 1], :2].mean(0))
+
+
+def _detour(samples: Sequence[_Sample | None], limb: Sequence[int]) -> float:
+    """How many upper arms the wrist or ankle of a limb goes out and back in three samples; 0 unless all show it."""
+    seen = [each[1] for each in samples if each and each[1][limb[1], 2] >= VISIBLE]
+    if len(seen) < 3:
+        return 0.0
+    one, two, three = (complex(*each[limb[1], :2] - _root(each, limb)) for each in seen)
+    return (abs(two - one) + abs(three - two) - abs(three - one)) / 2 / float(np.median([*map(reach_of, seen)]))
