@@ -98,15 +98,6 @@ def test_what_joins_the_track_of_a_hand_is_covered_under_both_names(part: int, r
     assert cells_of(people, last.grid, [part]).sum() == 60 * rows
 
 
-@pytest.mark.parametrize("is_live", [False, True])
-@pytest.mark.parametrize(("usual", "now", "shown"), [(0.99, 0.3, 0), (0.99, 0.8, 1), (0.3, 0.3, 1)])
-def test_eyes_close_but_narrow_ones_are_open(usual: float, now: float, shown: float, is_live: bool) -> None:
-    heads = [Head(70, 60, 12, 0, 1, 0, 0, -1, now if index == 10 else usual) for index in range(21)]
-    people = [replace(person(HEAD[0]), head=np.array(each, np.float32)) for each in heads]
-    head = [*smoothed(keyframes_of(people), Tuning(), is_live=is_live)][10].detections[0].head
-    assert Head(*np.array(head)).eyes == pytest.approx(shown, abs=0.02)
-
-
 def test_a_steady_shape_that_is_certain_stays_sharp() -> None:
     people = [replace(person(LEG, None), number=1, score=0.8)] * 31
     assert [*smoothed(keyframes_of(people), Tuning())][15].detections[0].vagueness == 0

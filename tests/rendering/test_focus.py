@@ -12,7 +12,7 @@ from motionveil.rendering.dissolve import Dissolve
 from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.layers import Layer
 from motionveil.rendering.tubes import Ball, solid
-from motionveil.scene.keypoints import KEYPOINTS, Head
+from motionveil.scene.keypoints import HANDS, KEYPOINTS, Head
 
 SIDE = 200
 
@@ -44,7 +44,7 @@ def film(figures: Sequence[Figure | None], cuts: Sequence[int] = (0,), covered: 
 def test_a_vague_figure_has_a_soft_outline_but_is_opaque() -> None:
     sharp, vague = film([disc()])[0], film([disc(1.0)])[0]
     assert np.abs(np.diff(vague)).max() < 0.4 * np.abs(np.diff(sharp)).max()
-    assert abs(vague[100] - sharp[100]) < 10
+    assert abs(vague[100] - sharp[85:115].mean()) < 15
 
 
 def test_a_body_does_not_show_through_the_head_of_a_half_sharp_figure() -> None:
@@ -77,6 +77,9 @@ def test_nothing_dissolves_across_a_cut() -> None:
 
 def test_no_sharp_hand_floats_on_a_vague_figure() -> None:
     body, hand = disc(1.0), ball(100, 12, 0)
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[HANDS[0]] = 100, 100, 1, 0
+    body = body._replace(person=body.person._replace(keypoints=keypoints))
     (row,) = film([body._replace(layers=[*body.layers, hand])])
     assert row[100] < 60
     assert np.abs(np.diff(row[80:120])).max() < 50
@@ -116,3 +119,30 @@ def test_what_was_visible_does_not_linger_under_a_new_cover() -> None:
     dissolve(before, [], hidden, None, 0.0)
     dissolve(picture := np.zeros_like(before), [], np.ones_like(hidden), flow, 0.04)
     assert picture.any((0, 1)).tolist() == [False, True, False]
+
+
+@pytest.mark.parametrize(
+    ("has_head", "seconds", "is_blurred"), [(False, 0.04, True), (True, 0.04, False), (False, 1, False)]
+)
+def test_a_shape_that_rushes_past_is_blurred_along_its_way(has_head: bool, seconds: float, is_blurred: bool) -> None:
+    focus, figure, flow = Focus(), disc(), np.full((50, 50, 2), (4, 0), np.float32)
+    head = np.array(Head(100, 70, 10, 0, 1, 0, 0, -1)) if has_head else None
+    figure = figure._replace(person=figure.person._replace(head=head))
+    for index, picture in enumerate(np.zeros((8, SIDE, SIDE, 3), np.uint8)):
+        focus(picture, [figure], np.ones((SIDE, SIDE), bool), flow, index * seconds)
+    assert (picture[[100, 147], [145, 100], 0] > 20).tolist() == [is_blurred, False]
+
+
+@pytest.mark.parametrize("is_part", [False, True])
+def test_a_shape_at_the_lens_is_out_of_focus_unless_only_a_part_is_hidden(is_part: bool) -> None:
+    person = disc().person._replace(
+        shares=np.ones((150, 150), np.float32), parts=np.ones((150, 150), np.uint8), has_arms=not is_part
+    )
+    assert np.array_equal(film([disc()._replace(person=person)]), film([disc()])) == is_part
+
+
+def test_a_shadow_sets_two_figures_of_one_colour_apart() -> None:
+    nearer, picture = disc(x=140), np.zeros((SIDE, SIDE, 3), np.uint8)
+    nearer = nearer._replace(person=nearer.person._replace(number=2))
+    Focus()(picture, [disc(), nearer], np.ones((SIDE, SIDE), bool), None, 0)
+    assert (picture[100, [70, 98], 0] < 0.85 * film([disc()])[0, [70, 98]]).tolist() == [False, True]

@@ -6,7 +6,7 @@ import pytest
 from motionveil.imaging import components
 from motionveil.rendering.cloth import Waist
 from motionveil.rendering.layers import Window
-from motionveil.rendering.outlines import add_trunk
+from motionveil.rendering.outlines import add_trunk, open_end
 from motionveil.rendering.trousers import add_seam, part_legs
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import Head
@@ -41,3 +41,16 @@ def test_eyes_do_not_blink_before_a_face_is_lost() -> None:
     heads = (np.array(Head(9, 9, 5, 0, 1, 0, 0, -1, eyes), np.float32) for eyes in (1, -1))
     views = [Detection(0, 0, np.ones((20, 20), np.uint8), 1, head=each) for each in heads]
     assert Head(*np.array(Subject(views, [0.6, 0.4]).head())).eyes == 1
+
+
+@pytest.mark.parametrize(("end", "legs", "fades"), [(130, 0, True), (130, 0.4, False), (250, 0, False)])
+def test_only_a_bust_fades_at_its_lower_end(end: int, legs: float, fades: bool) -> None:
+    shape = np.zeros(WINDOW.shape, np.uint8)
+    shape[50:end, 70:130] = 255
+    opacity = open_end(shape, Head(100, 30, 16, 0, 1, 0, 0, -1), legs, WINDOW, WINDOW.shape)
+    assert (opacity is not None and opacity[[80, end - 2], 100].round().tolist() == [1, 0]) == fades
+
+
+@pytest.mark.parametrize(("spine", "axis"), [(0.6 + 0.8j, 24 + 32j), (1, 40j)])
+def test_a_waist_turns_in_a_fall_but_not_with_a_misplaced_head(spine: complex, axis: complex) -> None:
+    assert Waist(0, 0.5, axis, spine).after(Waist(0, 0.5, 40j, 1j), 0.9).axis == pytest.approx(axis)

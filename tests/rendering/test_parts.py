@@ -147,3 +147,10 @@ def test_a_sleeve_without_a_forearm_has_no_round_end() -> None:
 def test_a_body_that_ends_by_itself_does_not_go_on_around_a_head_below_it() -> None:
     person, other = silhouette_of(bust()), silhouette_of(Detection(80, 115, np.full((40, 40), TORSO, np.uint8), 0.9))
     assert continued_behind(person, [other]) is person
+
+
+def test_a_shin_is_joined_to_its_body_behind_a_nearer_person() -> None:
+    cells = np.zeros((140, 30), np.uint8)
+    cells[:50], cells[110:, 8:22] = TORSO, 1 + BODY_PARTS.index("leg")
+    nearer = silhouette_of(Detection(2, 52, np.full((60, 60), TORSO, np.uint8), 0.9))
+    assert continued_behind(silhouette_of(Detection(2, 2, cells, 0.9)), [nearer]).shares[5:135, 17].all()

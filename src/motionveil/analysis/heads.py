@@ -18,7 +18,7 @@ FACE_SIZE = 24  # in pixels, from which faces get landmarks
 FACE_JOINTS = 11  # the number of joints of the pose network that lie in the face
 # The gaps between lids and between lips when shut and when open, in widths of an eye and of the face. Narrow eyes are
 # above their range and resting lips are below theirs, so that the shape of a face is lost.
-_LIDS, _LIPS = (0.1, 0.19), (0.022, 0.13)
+_LIDS, _LIPS = (0.13, 0.18), (0.022, 0.13)
 
 
 def with_head(person: Detection) -> Detection:
@@ -77,11 +77,9 @@ def head_of_face(face: Float32Array) -> Head:
         return float(np.linalg.norm(face[one] - face[two]))
 
     right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
-    corners, lids = np.linalg.norm([face[eye[:2], :2] - face[eye[2:], :2] for eye in EYES], axis=2).sum(0)
-    eyes, mouth = (
-        np.interp(lids, np.multiply(corners, _LIDS), (0, 0.99)),
-        np.interp(distance(13, 14) / width, _LIPS, (0, 1)),
-    )
+    outer, lower, inner, upper = (face[EYES, :2] @ (1, 1j)).T
+    lids = float(np.mean(((lower - upper) / (inner - outer + 1e-6)).imag * (1, -1)))
+    eyes, mouth = np.interp(lids, _LIDS, (0, 0.99)), np.interp(distance(13, 14) / width, _LIPS, (0, 1))
     ahead = unit(np.cross(down, right))
     centre = ((face[454] + face[234]) / 2 - width * (0.14 * down + 0.07 * ahead))[:2]
     ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway

@@ -27,6 +27,7 @@ from ..scene.keypoints import (
     Head,
     reach_of,
     size_of_hand,
+    with_sides_of,
 )
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, intersection, united, whole
 from .heads import with_head
@@ -165,6 +166,13 @@ def corrected(person: Detection, keypoints: Float32Array, grid: tuple[int, int])
     if person.doubted is None:
         return replace(person, keypoints=keypoints, doubted=person.keypoints)
     return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
+
+
+def may_move(person: Detection, limb: Sequence[int] | np.ndarray) -> bool:
+    """Whether these joints would stay covered as a limb if they were `corrected`, also when only limbs are hidden."""
+    own = np.array(person.keypoints)
+    first = own if person.doubted is None else with_sides_of(person.doubted, own)
+    return bool(abs(own - first)[limb, :2].max() <= _WIDTH / 2 * reach_of(own))
 
 
 def has_loose_head(person: Detection) -> bool:

@@ -19,6 +19,7 @@ _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
 _DEEPEST = 0.25  # change of brightness in a fold; deeper ones look like stains
 _STEP = 5  # cells between the samples of its maps, until a flow has its own
 _SETTLING = 0.25  # seconds over which a waist and sleeves are averaged
+_TURN = 0.7  # cosine of the most by which a body turns within a frame
 _FULL = 0.45, 0.6  # shares of the frame between which somebody comes to fill it
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 
@@ -81,7 +82,9 @@ class Waist(NamedTuple):
     def after(self, last: Waist, memory: float) -> Waist:
         """The mean with an earlier one of this weight. Parts change from one keyframe to the next; clothes do not."""
         now, then = (weight * each.share * (1 - each.share) for each, weight in ((self, 1 - memory), (last, memory)))
-        turn = self.spine * last.spine.conjugate() or 1  # clothes turn with somebody who falls or tumbles
+        # Clothes turn with somebody who falls or tumbles, but not with a head that jumps.
+        turn = self.spine * last.spine.conjugate()
+        turn = turn if turn.real > _TURN else 1
         axis = (now * self.axis + then * last.axis * turn) / (now + then) if now + then else 1j
         return self._replace(share=self.share + memory * (last.share - self.share), axis=axis)
 

@@ -157,7 +157,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     if skin.any():
         share = ((blurred(skin, 1.0) - np.float32(128)) * np.float32(max(sigma, 1) / 128) + 0.5).clip(0, 1)
         pixels = cv2.blendLinear(cv2.multiply(on_skin(light), (*SKIN, 0), scale=1 / 200), pixels, share, 1 - share)
-    fading = None if head is None or pose.sides else open_end(shape, head, cloth.waist.share, window, person.grid)
+    may_be_bust = person.has_arms and not pose.sides
+    fading = open_end(shape, head, cloth.waist.share, window, person.grid) if head and may_be_bust else None
     return Layer(window, cv2.merge([pixels, shape]), 2.5 * sigma, fading=fading)
 
 

@@ -95,9 +95,9 @@ class Focus:
 
 
 def _settled(figure: Figure, last: Figure | None, flow: Float32Array | None, seconds: float) -> Figure:
-    """A figure with its plainness and its streak. last: the result `seconds` ago. Heads and hands stay sharp."""
+    """A figure with its plainness and its streak. last: the result `seconds` ago. Heads and parts stay sharp."""
     person, plainness, streak = figure.person, 0.0, 0j
-    if person.head is None and not (is_lone_hand(person) or shows_fingers(person)):
+    if person.head is None and person.has_arms and not (is_lone_hand(person) or shows_fingers(person)):
         plainness = float(person.keypoints is None or person.keypoints[BODY, 2].max() < VISIBLE)
         cells = np.argwhere(person.shares > 0.5)[:, ::-1] + person.box[:2]
         if flow is not None and len(cells):

@@ -140,17 +140,15 @@ def open_end(shape: UInt8Array, head: Head, legs: float, window: Window, grid: t
     The edge of the table or seat in front of it lies under the cover. With a sharp end, it would float.
     """
     depths = window.offsets(complex(head.x, head.y))[1] / head.radius
-    evidence = (
-        (legs, (0.08, 0.2)),
-        (head.radius / min(grid), _CLOSE),
-        (depths[shape.max(1) > 127].max(initial=0), _BUST),
-    )
+    end = float(depths[shape.max(1) > 127].max(initial=0))
+    evidence = (legs, (0.08, 0.2)), (head.radius / min(grid), _CLOSE), (end, _BUST)
     certainty = np.interp(head.down_y, _UPRIGHT, (0, 1)) * np.prod([np.interp(*each, (1, 0)) for each in evidence])
     if not certainty:
         return None
     radius, beyond = head.radius * window.scale, ~np.maximum.accumulate(shape[::-1])[::-1]
     ends = blurred(cv2.blur(beyond, (1, 2 * int(1.3 * radius) + 1), borderType=cv2.BORDER_REPLICATE), 0.2 * radius)
-    return np.asarray(1 - certainty * (ends / 120).clip(0, 1) * (depths - 2).clip(0, 1), np.float32)
+    lowness = np.minimum(depths - 2, (depths - end + 2.5) / 1.5).clip(0, 1)  # an arm that is held out stays
+    return np.asarray(1 - certainty * (ends / 120).clip(0, 1) * lowness, np.float32)
 
 
 def bend_of_spine(shape: UInt8Array, neck: complex, hips: complex, reach: float, window: Window) -> complex:
