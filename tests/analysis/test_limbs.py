@@ -131,10 +131,3 @@ def test_the_joints_of_somebody_distant_give_way_to_those_that_fill_the_outline(
     assert found.doubted is squeezed
     assert looked_at(person, peak=0.2) is person
     assert looked_at(right := body([])) is right
-
-
-@pytest.mark.parametrize(("shift", "is_moved"), [(-25, True), (10, False)])
-def test_a_leg_on_nobody_is_drawn_in_unless_it_is_far_out(shift: int, *, is_moved: bool) -> None:
-    person = body(LEFT_LEG, (shift, 0))
-    person.cells[180 - person.top :, 172 - person.left :] = 0
-    assert (checked(person)[KNEE, 0] < np.array(person.keypoints)[KNEE, 0] - 10) == is_moved

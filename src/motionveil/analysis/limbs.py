@@ -17,7 +17,7 @@ from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.keypoints import ANKLE, BODY, CLEAR, ELBOW, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, reach_of
 from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection
 from .bodies import TRUNK
-from .plausibility import corrected, may_move, share_beyond_bones
+from .plausibility import corrected, share_beyond_bones
 
 _LEG = 1 + BODY_PARTS.index("leg")
 _ARMS, _LEGS = (np.add(each, [[0], [1]]) for each in ((SHOULDER, ELBOW, WRIST), (HIP, KNEE, ANKLE)))
@@ -27,7 +27,6 @@ _FOREARM, _THIGH, _SHIN = 0.45, 1.0, 0.85  # least lengths for a confirmation; a
 _ON_ARM, _ON_LEG = 0.6, 0.8  # least shares of bones that lie on their piece
 _BEYOND = 0.12  # largest share of the legs that is far from all bones; with more, both may lie on one leg
 _STRETCHED = 1.3, 2.2  # least distances from a shoulder to its wrist, and from a hip to its ankle
-_ASIDE = 0.7  # the most by which a leg is drawn in; one that is farther out is real, and the silhouette lacks it
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
 _ROOM = 0.15  # around a forearm, within which somebody must be
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
@@ -41,7 +40,7 @@ def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
             return person
         person = _without_made_up_arms(_without_stunted_leg(person, keyframe.grid), keyframe)
         for leg in _LEGS:
-            person = _with_leg_drawn_in(_with_leg_in_place(person, leg, keyframe), leg, keyframe)
+            person = _with_leg_in_place(person, leg, keyframe)
         return _with_confirmed(person, keyframe.grid)
 
     return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
@@ -81,23 +80,6 @@ def _with_leg_in_place(person: Detection, leg: np.ndarray, keyframe: Keyframe) -
     shifts = np.array([knees[best] - knee, *[ankles[best] - ankle] * 3])
     keypoints[leg[1] : BODY.stop : 2, :2] += np.column_stack([shifts.real, shifts.imag])
     return corrected(person, keypoints, keyframe.grid)
-
-
-def _with_leg_drawn_in(person: Detection, leg: np.ndarray, keyframe: Keyframe) -> Detection:
-    """Silhouettes lack shins, but hardly a thigh. A leg that is on nobody from above its knee moves to the other."""
-    keypoints, joints = np.array(person.keypoints), np.arange(leg[1], BODY.stop, 2)
-    (hip, knee, _), other = keypoints[leg], keypoints[joints ^ 1]
-    bones = np.stack([0.3 * hip + 0.7 * knee, knee]), keypoints[leg[1:]], other[:2]
-    is_free = keypoints[_LEGS[:, 2], 2].min() >= VISIBLE and may_move(person, joints)
-    if not is_free or [_is_on_nobody(each, keyframe, 1) for each in bones] != [True, True, False]:
-        return person
-    ways = other[:, :2] - keypoints[joints, :2]
-    ways /= np.maximum(1, np.linalg.norm(ways, axis=1, keepdims=True) / (_ASIDE * reach_of(keypoints)))
-    for _ in range(4):
-        keypoints[joints, :2] += ways / 4
-        if not _is_on_nobody(keypoints[leg[1:]], keyframe, 0):
-            return corrected(person, keypoints, keyframe.grid)
-    return person
 
 
 def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:

@@ -168,7 +168,7 @@ def corrected(person: Detection, keypoints: Float32Array, grid: tuple[int, int])
     return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
 
 
-def may_move(person: Detection, limb: Sequence[int] | np.ndarray) -> bool:
+def may_move(person: Detection, limb: Sequence[int]) -> bool:
     """Whether these joints would stay covered as a limb if they were `corrected`, also when only limbs are hidden."""
     own = np.array(person.keypoints)
     first = own if person.doubted is None else with_sides_of(person.doubted, own)
