@@ -49,8 +49,9 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
 
 def _join_pieces(parts: UInt8Array, person: Silhouette) -> None:
     """Paint into a map (h, w) of parts what leads from the large pieces of somebody to the largest."""
-    pieces, depths = components(mask := person.shares > 0.5), distance_transform(np.pad(mask, 1))[1:-1, 1:-1]
-    sizes = np.bincount(pieces[mask])
+    if (pieces := components(mask := person.shares > 0.5)).max() < 2:
+        return
+    sizes, depths = np.bincount(pieces[mask]), distance_transform(np.pad(mask, 1))[1:-1, 1:-1]
     own = depths * (pieces == sizes.argmax())
     core = np.argwhere(own > 0.6 * own.max())[:, ::-1]
     for number in np.setdiff1d(np.flatnonzero(sizes > _PIECE * sizes.sum()), sizes.argmax()):
