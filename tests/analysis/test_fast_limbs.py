@@ -31,11 +31,6 @@ def test_a_limb_does_not_dart_away_and_back_but_that_place_stays_covered(limb: l
     assert np.allclose(np.array(results[2].doubted)[limb, :2], true_joints()[limb, :2] + (68, -40))
 
 
-def test_a_limb_stays_if_its_place_would_no_longer_be_covered_as_a_limb() -> None:
-    people = [replace(body(LEFT_ARM, (x, -40)), doubted=true_joints()) for x in (0, 60, 0)]
-    assert mended(people) == people
-
-
 def test_a_slower_motion_stays() -> None:
     people = [body(LEFT_ARM, (50, -40) if index == 1 else (0, 0)) for index in range(3)]
     assert mended(people, 0.2) == people

@@ -27,7 +27,6 @@ from ..scene.keypoints import (
     Head,
     reach_of,
     size_of_hand,
-    with_sides_of,
 )
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, intersection, united, whole
 from .heads import with_head
@@ -149,6 +148,7 @@ def with_covered(
         limbs = (keypoints[np.add(each, side)] for each in _LIMBS for side in (0, 1))
         lines = [np.rint(each[:, :2]).astype(np.int32) for each in limbs if each[2, 2] >= COVERED]
         cv2.polylines(cells, lines, False, FRINGE, int(min(_WIDTH * reach_of(keypoints) + 3, 9_999)))
+        person = person.discarding(keypoints)
     if head is not None:  # on the silhouette, it stays covered if only heads are
         disc = cv2.circle(np.zeros_like(cells), head[:2].astype(int).tolist(), round(1.2 * head[2]), 1, cv2.FILLED) > 0
         cells[disc] = np.where(person.silhouette_in(whole(grid)), HEAD[-1], FRINGE)[disc]
@@ -160,19 +160,12 @@ def with_covered(
 
 
 def corrected(person: Detection, keypoints: Float32Array, grid: tuple[int, int]) -> Detection:
-    """Somebody with other keypoints (64, 4). Their first limbs stay covered as limbs, and any later ones as fringe."""
+    """Somebody with other keypoints (64, 4). Their former limbs stay covered."""
     if np.array_equal(keypoints, np.array(person.keypoints)):
         return person
     if person.doubted is None:
         return replace(person, keypoints=keypoints, doubted=person.keypoints)
     return replace(with_covered(person, person.keypoints, None, grid), keypoints=keypoints)
-
-
-def may_move(person: Detection, limb: Sequence[int]) -> bool:
-    """Whether these joints would stay covered as a limb if they were `corrected`, also when only limbs are hidden."""
-    own = np.array(person.keypoints)
-    first = own if person.doubted is None else with_sides_of(person.doubted, own)
-    return bool(abs(own - first)[limb, :2].max() <= _WIDTH / 2 * reach_of(own))
 
 
 def has_loose_head(person: Detection) -> bool:

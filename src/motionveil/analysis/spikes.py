@@ -11,7 +11,7 @@ from .._core.types import Float32Array
 from ..scene.keypoints import HANDS, HIP, LIMBS, VISIBLE, reach_of, with_sides_of
 from ..scene.scene import Detection, Keyframe
 from .limbs import is_stretched_out
-from .plausibility import corrected, may_move
+from .plausibility import corrected
 
 SPIKE_SECONDS = 0.45  # before and after, which hold two keyframes each
 _DETOUR, _ACCELERATION = 0.4, 120.0  # of a spike, at least: in upper arms, and in these per square second (about 4 g)
@@ -37,7 +37,7 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
         # Beside a spike, a true place looks like a smaller one.
         is_spike = detours[1] >= max(*detours, _DETOUR, _ACCELERATION * before * after / 2)
         has_fingers = limb[0] < HIP and keypoints[HANDS[limb[0] % 2].start, 2] >= VISIBLE
-        if is_spike and may_move(person, limb) and not (has_fingers or is_stretched_out(person, limb, grid)):
+        if is_spike and not (has_fingers or is_stretched_out(person, limb, grid)):
             between = first[1] + before / (before + after or 1) * (last[1] - first[1])
             keypoints[limb, :2] = between[limb, :2] + _root(keypoints - between, limb)
             keypoints[limb, 3] = between[limb, 3]

@@ -260,7 +260,8 @@ class Selection:
         possible = [*silhouettes]
         if len(parts) < len(BODY_PARTS):  # landmarks add to single parts
             sides = (each for person in people if "hand" in self.labels for each in person.from_either_side())
-            possible += _silhouettes(sides, grid, parts)
+            former = (each for person in people if {*parts} - {*HEAD} for each in person.as_discarded())
+            possible += _silhouettes(chain(sides, former), grid, parts)
             covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in possible), grid, parts, margin)
         for each in possible:
             cover_landmarks(covered, each)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
+from itertools import pairwise, zip_longest
 
 import cv2
 import numpy as np
@@ -66,9 +66,17 @@ class Subject:
         """Yield itself, and a copy that is not drawn with the limbs that were rejected, if there are any."""
         yield self
         if any(view.doubted is not None for view in self.views):
-            points = (view.keypoints if view.doubted is None else view.doubted for view in self.views)
-            views = [replace(view, keypoints=each, number=0) for view, each in zip(self.views, points, strict=True)]
-            yield replace(self, views=views)
+            yield self._undrawn_with([view.doubted for view in self.views])
+
+    def as_discarded(self) -> Iterator[Subject]:
+        """Copies that are not drawn, with each of the poses that were given up."""
+        poses = (() if view.discarded is None else view.discarded for view in self.views)
+        return map(self._undrawn_with, zip_longest(*poses))
+
+    def _undrawn_with(self, keypoints: Sequence[Float32Array | None]) -> Subject:
+        pairs = zip(self.views, keypoints, strict=True)
+        views = [replace(view, keypoints=view.keypoints if new is None else new, number=0) for view, new in pairs]
+        return replace(self, views=views)
 
     def from_either_side(self) -> Iterator[Subject]:
         """Yield copies as if only one of two views had landmarks. Fingers need not be halfway between their places."""

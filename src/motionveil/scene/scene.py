@@ -27,7 +27,7 @@ UNDRAWN, UNSEEN = 16, 32
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
 """The values of the cells of a head."""
 _GRID_SIDE = 360
-_LANDMARKS = "keypoints", "head", "doubted", "turn"
+_LANDMARKS = "keypoints", "head", "doubted", "turn", "discarded"
 
 Box = tuple[int, int, int, int]  # left, top, right and bottom; the last two are exclusive
 
@@ -60,6 +60,8 @@ class Detection:
         is_glimpse: Whether it is too brief or uncertain for a figure. Its parts are covered like those of anybody.
         doubted: Like `keypoints`, with the limbs and fingers that were rejected. They are covered, but not drawn.
         turn: (3,) float32, which way DINOv2 sees the head facing; the shorter, the less certain. See `Head`.
+        discarded: (n, 64, 4) float32, further keypoints that were given up. Their limbs lie in the fringe, which has no
+            parts, so these say what to cover if only hands, arms or legs are hidden.
     """
 
     left: int
@@ -79,6 +81,7 @@ class Detection:
     is_glimpse: bool = False
     doubted: Float32Array | None = field(default=None, repr=False)
     turn: Float32Array | None = field(default=None, repr=False)
+    discarded: Float32Array | None = field(default=None, repr=False)
 
     @property
     def box(self) -> Box:
@@ -153,6 +156,10 @@ class Detection:
                 own if doubted is None else np.where((is_own & (own[:, 2] > doubted[:, 2]))[:, None], own, doubted)
             )
         return replace(self, keypoints=keypoints, doubted=doubted)
+
+    def discarding(self, keypoints: Float32Array) -> Detection:
+        """A copy that has these keypoints (64, 4) among its `discarded` ones."""
+        return replace(self, discarded=np.stack([keypoints, *(() if self.discarded is None else self.discarded)]))
 
     def with_landmarks_of(self, other: Detection | None) -> Detection:
         """A copy with the landmarks of another detection, or with none."""

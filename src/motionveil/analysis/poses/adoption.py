@@ -55,7 +55,7 @@ def completed_by(look: Look, person: Detection, others: Sequence[Detection]) -> 
 
 
 def with_former(person: Detection, former: Detection, grid: tuple[int, int]) -> Detection:
-    """Somebody with new joints, whose former limbs stay covered as limbs, and any rejected ones as fringe."""
+    """Somebody with new joints, whose former and rejected limbs stay covered."""
     if former.doubted is None and not former.has_joints:
         return person
     likeliest, other = (former.keypoints, former.doubted) if former.has_joints else (former.doubted, None)

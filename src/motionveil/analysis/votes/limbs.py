@@ -58,7 +58,8 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
         has_moved = abs(keypoints - own)[line, :2].max() > _WIDTH / 4 * reach
         if own[joints[1], 2] >= COVERED and (has_moved or keypoints[joints[1], 2] < own[joints[1], 2]):
             cv2.polylines(former, [np.rint(own[line, :2]).astype(np.int32)], False, FRINGE, int(_WIDTH * reach) + 3)
-    return united(replace(person, keypoints=keypoints), cropped(former, whole(grid), 0) or person)
+    person, fringe = replace(person, keypoints=keypoints), cropped(former, whole(grid), 0)
+    return person if fringe is None else united(person.discarding(own), fringe)
 
 
 def _votes(person: Detection, voters: Sequence[Voter]) -> Iterator[Float32Array]:
