@@ -21,7 +21,7 @@ from ..rendering.heads import Heads
 from ..rendering.layers import Colour
 from ..rendering.letterbox import restore_bars
 from ..rendering.lighting import Lighting
-from ..rendering.outlines import continued_behind
+from ..rendering.outlines import continued_along_bones, continued_behind
 from ..rendering.skeleton import draw_skeleton
 from ..scene.keypoints import Head
 from ..scene.scene import grid_of, has_values
@@ -97,6 +97,7 @@ class StandIn:
             tops |= {each.number: lighting.top(usual.top, each) for each, usual in people}
             for index, ((seen, usual), arms) in enumerate(zip(people, traced, strict=True), 1):
                 person = continued_behind(seen, (each for each, _ in people[index:]))
+                person = continued_along_bones(person, (each for each, _ in people if each is not seen))
                 outfit = Outfit(tops[seen.number], usual.trousers, [(arm, tops[arm.owner]) for arm in arms])
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, *_ in figures if each.head is not None]

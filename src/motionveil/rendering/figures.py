@@ -37,7 +37,7 @@ from .layers import (
     with_shadows,
 )
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
-from .posture import Posture, posture_of
+from .posture import LEG_RADII, Posture, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -54,7 +54,6 @@ _CHEST = 2.0, 3.5  # radii around a head within which nobody wears trousers: lyi
 _DETAIL = 48, 208  # least and most pixels along the longer side at which a body is shaded
 _TRUNK = 2.0  # least length of a top whose hem was not seen, in lengths of an upper arm
 _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the largest radii at hip, knee, ankle, heel and toe, in upper arms
-_LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 
 
 class Outfit(NamedTuple):
@@ -241,7 +240,7 @@ def _fitted(shape: UInt8Array, missing: UInt8Array, pose: Posture, window: Windo
     body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
     body = cv2.max(cv2.min(body, envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
-    legs = window.mask(stroke(each.leg, _LEG_RADII) for each in pose.sides if each.seen > 2)
+    legs = window.mask(stroke(each.leg, LEG_RADII) for each in pose.sides if each.seen > 2)
     body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
     inner = 0.85 * neck + 0.15 * hips
     sleeves = (each.sleeve_ends for each in pose.sides if each.opacity > 0.5)

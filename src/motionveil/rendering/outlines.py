@@ -12,6 +12,7 @@ from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import Head
 from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
 from .layers import Stroke, Window, blurred, direction
+from .posture import LEG_RADII, posture_of
 
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
 # Lengths are in radii of a head. Limits come in pairs, so that nothing appears at once.
@@ -45,6 +46,22 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
     person = _with_hidden(person, person.box, hull, nearer)
     below = person.head is not None and _standing(person, Head(*person.head.tolist()), trunk, nearer)
     return _with_hidden(person, *below, nearer) if below else person
+
+
+def continued_along_bones(person: Silhouette, others: Iterable[Silhouette]) -> Silhouette:
+    """Somebody with the trunk and legs that their joints show on other people, whose silhouettes often take these."""
+    if not (others := [each for each in others if intersection(each.box, person.box)]):
+        return person
+    pose = posture_of(person, None, ())
+    if not (legs := [pose.stroke(each.leg, LEG_RADII) for each in pose.sides if each.seen > 2]):
+        return person
+    flanks = (pose.spine, *((each.arm[0], each.leg[0]) for each in pose.sides))
+    trunk = [pose.stroke([0.85 * top + 0.15 * bottom, bottom], [LEG_RADII[0]] * 2) for top, bottom in flanks]
+    window = Window(0, 1, person.grid)
+    parts = np.where(window.mask(trunk) > 127, np.uint8(_TORSO), np.uint8(0))
+    parts[window.mask(legs) > 127] = _LEG
+    body = cropped(parts, whole(person.grid), 0)
+    return _with_hidden(person, body.box, body.cells, others) if body else person
 
 
 def _join_pieces(parts: UInt8Array, person: Silhouette) -> None:
