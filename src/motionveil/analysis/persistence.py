@@ -64,6 +64,7 @@ _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is see
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
+_STAYING = 0.8  # largest move of somebody who stays, relative to the root of their area
 _LEGS = 0.3  # least share of legs in a pair of legs
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
 _LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
@@ -186,10 +187,7 @@ def _slip(points: Float32Array, last: Float32Array, shift: Float32Array, keyfram
 def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float:
     if (keypoints := now.person.keypoints) is None or not now.person.has_joints:
         # Whoever passes somebody else loses their joints, however true these were.
-        is_passing = shows_legs(now.person) and any(
-            shared_cells(now.person, each) for each in now.others if each.number
-        )
-        return _MISSED / 4 if is_passing else _MISSED
+        return _MISSED / 4 if _is_in_touch(now) else _MISSED
     steadiness = _ALONE
     if last and last.person.keypoints is not None and last.person.has_joints:
         pair = np.s_[HIP:KNEE, :2] if now.person.is_truncated else np.s_[:ELBOW, :2]
@@ -247,7 +245,18 @@ def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: 
         return None
     before, after = found[place - 1 : place + 1].tolist()
     seconds = track[after].time - track[before].time
-    return (before, after, (track[index].time - track[before].time) / seconds) if 0 < seconds < 3 * cost else None
+    is_short = seconds < 3 * cost or (seconds < min(8 * cost, _CONTEXT) and _is_embraced(track[before : after + 1]))
+    return (before, after, (track[index].time - track[before].time) / seconds) if seconds and is_short else None
+
+
+def _is_embraced(track: Sequence[_Witness]) -> bool:
+    """Whether somebody stands in one place, in touch with another. The networks take the two for one, for seconds."""
+    travel, size = np.ptp([each.centre for each in track], axis=0).max(), track[0].person.silhouette.sum() ** 0.5
+    return bool(travel < _STAYING * size) and all(_is_in_touch(each) for each in track[1:-1])
+
+
+def _is_in_touch(now: _Witness) -> bool:
+    return shows_legs(now.person) and any(shared_cells(now.person, each) for each in now.others if each.number)
 
 
 def _are_poses_alike(first: Float32Array, second: Float32Array) -> bool:

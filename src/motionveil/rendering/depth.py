@@ -1,4 +1,4 @@
-"""Who stands in front of whom. People do not pass through each other, so the order of a pair lasts while they overlap."""
+"""Who is in front of whom. People do not pass through each other, so the order of a pair lasts while they overlap."""
 
 from __future__ import annotations
 
