@@ -177,7 +177,15 @@ def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tu
     is_still = min(own, default=0) >= 1 - tuning.sliver and (returns or around >= 1 - tuning.sliver / 2)
     is_still &= abs(person.velocity) < _RESTING * max(seen.cells.shape)  # who was on the move has hardly stayed
     is_evident = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(seen, keyframe.grid[1])
+    is_evident |= min(own, default=0) >= tuning.unchanged_share and _comes_back(summary, keyframe.time, tuning)
     return _Presence.EVIDENT if is_evident else _Presence.LIKELY
+
+
+def _comes_back(summary: Summary, time: float, tuning: Tuning) -> bool:
+    """Whether somebody is in one place before and after a pause. Then they have stayed, even if they fidget."""
+    gap = gap_at(time, summary, replace(tuning, gap_seconds=tuning.join_seconds))
+    shared = gap and intersection(gap[0].box, gap[1].box)
+    return bool(gap and shared and summary.has_landmarks and 2 * area(shared) > max(area(each.box) for each in gap))
 
 
 def _as_guess(place: Detection, seen: Detection) -> Detection:

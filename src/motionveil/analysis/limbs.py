@@ -8,15 +8,31 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import reduce
 
 import cv2
 import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask
-from ..scene.keypoints import ANKLE, BODY, CLEAR, ELBOW, FAINT, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, reach_of
-from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection
+from ..scene.keypoints import (
+    ANKLE,
+    BODY,
+    CLEAR,
+    ELBOW,
+    FAINT,
+    HANDS,
+    HIP,
+    KNEE,
+    LIMBS,
+    SHOULDER,
+    VISIBLE,
+    WRIST,
+    reach_of,
+)
+from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection, shared_cells, united
 from .bodies import TRUNK
+from .landmarks import shows_legs
 from .plausibility import corrected, share_beyond_bones
 
 _LEG = 1 + BODY_PARTS.index("leg")
@@ -29,6 +45,7 @@ _BEYOND = 0.12  # largest share of the legs that is far from all bones; with mor
 _STRETCHED = 1.3, 2.2  # least distances from a shoulder to its wrist, and from a hip to its ankle
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
 _ROOM = 0.15  # around a forearm, within which somebody must be
+_STRIDE = 2.0  # by which a limb that is only interpolated may be misplaced
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
 
 
@@ -51,6 +68,24 @@ def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, in
     keypoints, joints = np.array(person.keypoints), np.array([limb[0] - 2, *limb[:2]])
     is_on = _values_at(_along(keypoints[joints[1:]], grid), _unexplained(person, keypoints, joints), person)
     return bool(_length(keypoints, joints[::2]) >= _STRETCHED[limb[0] >= HIP] and is_on.sum() > _ON_ARM * len(is_on))
+
+
+def with_limbs_in_group(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> Detection:
+    """Somebody whose joints are only interpolated, with their limbs moved sideways onto those who are in touch.
+
+    Feet come together and arms wrap around, so the last stride or reach would stick out of the group.
+    """
+    others = [each for each in people if each.number not in (0, person.number) and shared_cells(each, person)]
+    if not (others and person.has_joints and shows_legs(person)):
+        return person
+    keypoints, group = np.array(person.keypoints), reduce(united, others, person)
+    depths, reach = imaging.distance_transform(np.pad(group.silhouette, 1))[1:-1, 1:-1], reach_of(keypoints)
+    shifts = np.array(sorted(np.linspace(-_STRIDE, _STRIDE, 61) * reach, key=abs))
+    for middle, *ends in (each for each in LIMBS if each[0] >= HIP or not keypoints[HANDS[each[0] % 2]].any()):
+        for joints in ([middle], ends):
+            places = complex(*keypoints[joints, :2].mean(0)) + shifts
+            keypoints[joints, 0] += shifts[(_values_at(places, depths, group) > _CALF / 2 * reach).argmax()]
+    return corrected(person, keypoints, grid)
 
 
 def _without_stunted_leg(person: Detection, grid: tuple[int, int]) -> Detection:

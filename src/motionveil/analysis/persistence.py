@@ -41,6 +41,7 @@ from .context import with_context
 from .following import followed
 from .heads import FACE_SIZE
 from .landmarks import shows_legs
+from .limbs import with_limbs_in_group
 from .plausibility import (
     has_face,
     may_lose_head,
@@ -234,7 +235,7 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
         now[BODY] = first + gap[2] * (second - first)
         is_instant = moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
         if _are_poses_alike(first, second) and (is_instant or _is_covered(now[BODY], person)):
-            person = replace(person, keypoints=now)
+            person = with_limbs_in_group(replace(person, keypoints=now), track[index].others, track[index].grid)
     return replace(person, head=None if head is None else np.array(head, np.float32))
 
 

@@ -32,7 +32,7 @@ from .context import with_context
 from .enclosure import without_enclosed
 from .fingers import with_lasting_fingers, without_stray_hands
 from .following import followed
-from .limbs import with_checked_limbs
+from .limbs import with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .spikes import SPIKE_SECONDS, without_spikes
@@ -217,7 +217,7 @@ def _nearest(track: Sequence[tuple[float, Detection]]) -> list[Detection]:
 
 
 def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    detections, steady, is_still = [], dict[int, Head](), _still(near)
+    detections, steady, is_still, grid = [], dict[int, Head](), _still(near), keyframe.grid
     for person in keyframe.detections:
         track = _track_of(person, keyframe.time, near)
         person = _with_whole_cover(_with_steady_shape(person, track, is_still), track)
@@ -237,10 +237,9 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         if not person.has_joints and (person.head is None or any(each.has_joints for _, each in track)):
             track = _followed(track, keyframe.time, near)
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
-        detections.append(person if is_bare else _with_doubted_arms(_with_neighbours(person, track), track))
-    return replace(
-        keyframe, detections=with_heads_apart([_with_own_head(each, steady, keyframe.grid) for each in detections])
-    )
+        steadied = person if is_bare else _with_doubted_arms(_with_neighbours(person, track), track)
+        detections.append(steadied if person.has_joints else with_limbs_in_group(steadied, keyframe.detections, grid))
+    return replace(keyframe, detections=with_heads_apart([_with_own_head(each, steady, grid) for each in detections]))
 
 
 def _followed(

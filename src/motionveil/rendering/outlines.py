@@ -29,6 +29,7 @@ _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they 
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
 # root of its area, its share of the silhouette, and the share of it that may be a limb.
 _FAR, _SLENDER, _LARGE, _LIMB = (0.45, 0.7), (1.0, 1.3), (0.22, 0.32), (0.4, 0.7)
+_ARM_AREA = 0.9, 1.3  # areas, in squares of an upper arm, between which a piece comes to be too large for an arm
 
 _HALF_TRUNK, _BEND = (0.3, 0.45), 0.3  # where a trunk in profile ends, and the most that it bends; in upper arms
 _PIECE = 0.06  # least share of a silhouette that is joined to the rest behind others; less may be their shoe
@@ -216,7 +217,7 @@ def missed_limbs(limbs: UInt8Array, rest: Mask, envelope: UInt8Array, reach: flo
     """The pieces of the rest (h, w) of a shape that reach far, and are slender. Bags and hair do not.
 
     envelope: the mask of the body that landmarks explain. reach: the length of an upper arm, in pixels.
-    limbs: the mask of what may be such a limb. area: that of the shape, if its large pieces count too.
+    limbs: the mask of what may be such a limb. area: that of the shape, if pieces larger than arms count too.
     """
     pieces, distances = components(rest), distance_transform(envelope < 128)
     sizes = np.bincount(pieces.ravel()).clip(1)
@@ -225,6 +226,8 @@ def missed_limbs(limbs: UInt8Array, rest: Mask, envelope: UInt8Array, reach: flo
     np.minimum.at(nearest, pieces[rest], distances[rest])
     # A threshold would make pieces come and go, so they grow.
     shares = np.maximum(np.interp(farthest / sizes**0.5, _SLENDER, (0, 1)), np.interp(sizes / area, _LARGE, (0, 1)))
+    if area == np.inf:
+        shares *= np.interp(sizes / reach**2, _ARM_AREA, (1, 0))
     shares *= np.interp(np.bincount(pieces.ravel(), limbs.ravel()) / 255 / sizes, _LIMB, (0, 1))
     lengths = farthest * shares * np.interp(farthest / reach, _FAR, (0, 1)) * (nearest < 0.2 * reach)
     return dilate(rest & (distances <= lengths[pieces]), 1) * np.uint8(255)
