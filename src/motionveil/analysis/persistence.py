@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import product
+from itertools import chain, pairwise, product
 from typing import NamedTuple
 
 import cv2
@@ -233,21 +233,34 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
         first, now, second = _with_same_sides(moved, 1)
         first, second = first[BODY], with_sides_of(second, first)[BODY]
         now[BODY] = first + gap[2] * (second - first)
-        is_instant = moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
+        is_instant = 0 < moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
         if _are_poses_alike(first, second) and (is_instant or _is_covered(now[BODY], person)):
             person = with_limbs_in_group(replace(person, keypoints=now), track[index].others, track[index].grid)
     return replace(person, head=None if head is None else np.array(head, np.float32))
 
 
 def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: float) -> tuple[int, int, float] | None:
-    """If something is missing for a short time: the indices before and after, and how much of that time has passed."""
+    """If something is missing for a short time: the indices before and after, and how much of that time has passed.
+
+    At the start and the end of a shot, one side must do.
+    """
     found = np.flatnonzero(is_found)
-    if is_found[index] or not 0 < (place := np.searchsorted(found, index)) < len(found):
+    if is_found[index] or not len(found):
         return None
+    if not 0 < (place := np.searchsorted(found, index)) < len(found):
+        nearest = int(found[-1] if place else found[0])
+        return (nearest, nearest, 0.0) if _to_cut(track[nearest].time, track[index]) < cost else None
     before, after = found[place - 1 : place + 1].tolist()
     seconds = track[after].time - track[before].time
     is_short = seconds < 3 * cost or (seconds < min(8 * cost, _CONTEXT) and _is_embraced(track[before : after + 1]))
     return (before, after, (track[index].time - track[before].time) / seconds) if seconds and is_short else None
+
+
+def _to_cut(time: float, now: _Witness) -> float:
+    """The seconds from a time, past a witness, to that end of the shot; to the end of the context if that is nearer."""
+    cuts = (pair for pair in pairwise(now.near) if pair[1].flows is None)
+    ends = [each.time for each in (now.near[0], *chain(*cuts), now.near[-1])]
+    return min(abs(each - time) for each in ends if (each - now.time) * (now.time - time) >= 0)
 
 
 def _is_embraced(track: Sequence[_Witness]) -> bool:
@@ -365,7 +378,7 @@ def _bridged_head(track: Sequence[_Witness], index: int, cost: float) -> Head | 
     head = head._replace(eyes=1 if min(first.eyes, second.eyes) >= 0 else -1)
     # If a mask lacks the head only for an instant, it is the mask that is wrong.
     is_covered = share_under(head, track[index].person, range(1, FRINGE + 1), track[index].grid) > 0.25
-    fits = after.time - before.time < INSTANT or is_covered
+    fits = 0 < after.time - before.time < INSTANT or is_covered
     return head if fits and _are_alike(first, second) else None
 
 
