@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import chain, pairwise, product
+from itertools import product
 from typing import NamedTuple
 
 import cv2
@@ -42,6 +42,7 @@ from .following import followed
 from .heads import FACE_SIZE
 from .landmarks import shows_legs
 from .limbs import with_limbs_in_group
+from .people import is_cut_off
 from .plausibility import (
     has_face,
     may_lose_head,
@@ -234,7 +235,8 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
         first, second = first[BODY], with_sides_of(second, first)[BODY]
         now[BODY] = first + gap[2] * (second - first)
         is_instant = 0 < moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
-        if _are_poses_alike(first, second) and (is_instant or _is_covered(now[BODY], person)):
+        fits = _may_be_held(moved[0].person, moved[1]) if gap[0] == gap[1] else _are_poses_alike(first, second)
+        if fits and (is_instant or _is_covered(now[BODY], person)):
             person = with_limbs_in_group(replace(person, keypoints=now), track[index].others, track[index].grid)
     return replace(person, head=None if head is None else np.array(head, np.float32))
 
@@ -242,25 +244,18 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
 def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: float) -> tuple[int, int, float] | None:
     """If something is missing for a short time: the indices before and after, and how much of that time has passed.
 
-    At the start and the end of a shot, one side must do.
+    At the start and the end of a track, one side must do.
     """
     found = np.flatnonzero(is_found)
     if is_found[index] or not len(found):
         return None
     if not 0 < (place := np.searchsorted(found, index)) < len(found):
-        nearest = int(found[-1] if place else found[0])
-        return (nearest, nearest, 0.0) if _to_cut(track[nearest].time, track[index]) < cost else None
+        nearest, end = (int(found[-1]), track[-1]) if place else (int(found[0]), track[0])
+        return (nearest, nearest, 0.0) if abs(end.time - track[nearest].time) < 1.5 * cost else None
     before, after = found[place - 1 : place + 1].tolist()
     seconds = track[after].time - track[before].time
     is_short = seconds < 3 * cost or (seconds < min(8 * cost, _CONTEXT) and _is_embraced(track[before : after + 1]))
     return (before, after, (track[index].time - track[before].time) / seconds) if seconds and is_short else None
-
-
-def _to_cut(time: float, now: _Witness) -> float:
-    """The seconds from a time, past a witness, to that end of the shot; to the end of the context if that is nearer."""
-    cuts = (pair for pair in pairwise(now.near) if pair[1].flows is None)
-    ends = [each.time for each in (now.near[0], *chain(*cuts), now.near[-1])]
-    return min(abs(each - time) for each in ends if (each - now.time) * (now.time - time) >= 0)
 
 
 def _is_embraced(track: Sequence[_Witness]) -> bool:
@@ -271,6 +266,16 @@ def _is_embraced(track: Sequence[_Witness]) -> bool:
 
 def _is_in_touch(now: _Witness) -> bool:
     return shows_legs(now.person) and any(shared_cells(now.person, each) for each in now.others if each.number)
+
+
+def _may_be_held(then: Detection, now: _Witness) -> bool:
+    """Whether the joints of one other time lead to somebody's head, and explain their body. They may have moved on."""
+    head, posed = now.person.head, replace(now.person, keypoints=then.keypoints)
+    if head is None or then.head is None:
+        is_in_place = not is_cut_off(now.person, now.grid)
+    else:
+        is_in_place = bool(np.linalg.norm((head - then.head)[:2]) < then.head[2])
+    return is_in_place and share_beyond_bones(posed, [_TORSO, _LEG]) < _UNEXPLAINED[1]
 
 
 def _are_poses_alike(first: Float32Array, second: Float32Array) -> bool:
