@@ -18,7 +18,8 @@ from .test_limbs import GRID, LEFT_ARM, LEFT_LEG, body, keyframe_of
 def cover_of(person: Detection, part: str) -> np.ndarray:
     """(3, rows, columns): in two keyframes that were stored, and between them."""
     first = keyframe_of(person)
-    last = replace(first, index=2, times=(1.0, 2.0), flows=np.zeros((2, 9, 9, 2), np.float32))
+    again = person.discarding(np.array(person.keypoints))  # the two lists are seldom alike
+    last = replace(keyframe_of(again), index=2, times=(1.0, 2.0), flows=np.zeros((2, 9, 9, 2), np.float32))
     keyframes = (decoded(each.index, encoded(each)) for each in (first, last))
     clip = Clip(np.zeros((3, *GRID, 3), np.uint8), 0, tuple(map(Fraction, range(3))))
     return next(Selection(Where(part), live=lambda *_: keyframes, labels=[part]).stream([clip])) > 0

@@ -99,3 +99,9 @@ def test_a_distant_walker_stays_covered_when_a_car_drags_the_flow_away() -> None
     list(summarise(keyframes, summaries, tuning))
     *_, last = carried(keyframes, resolve(summaries, tuning), tuning)
     assert cells_of(last.detections, GRID, range(1, FRINGE + 1))[50:80, 86:95].all()
+
+
+@pytest.mark.parametrize(("changed", "stays"), [((50, 85, 70, 110), True), ((50, 50, 70, 110), False)])
+def test_somebody_who_fidgets_in_a_pause_keeps_their_figure(changed: Box, stays: bool) -> None:
+    seen = replace(somebody(), head=np.array([60, 56, 7, 0, 1, 0, 0, -1, 1, 0], np.float32))
+    assert has_figure(refined([*[seen] * 4, *[None] * 9, *[seen] * 4], changed)[8]) == stays

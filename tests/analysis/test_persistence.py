@@ -223,8 +223,8 @@ def test_a_head_stays_if_the_mask_lacks_it_only_for_an_instant(length: int, stay
 
 
 def test_a_face_does_not_vanish_for_a_moment() -> None:
-    people = calmed([standing(eyes=1 if each == "f" else -1) for each in "fff...fff..."])
-    assert "".join(".f"[int(np.array(each.head)[-2] >= 0)] for each in people) == "fffffffff..."
+    people = calmed([standing(eyes=1 if each == "f" else -1) for each in "fff...fff....."])
+    assert "".join(".f"[int(np.array(each.head)[-2] >= 0)] for each in people) == "fffffffff....."
 
 
 @pytest.mark.parametrize(("part", "confidence"), [(LEG, FAINT), (TORSO, 1)])

@@ -148,7 +148,7 @@ def _followed(
     # What is uncertain is covered, but no figure is made up for it.
     is_evident = not is_behind and presence >= (_Presence.POSSIBLE if is_brief else _Presence.EVIDENT)
     is_evident |= gap is not None and pause <= tuning.hold  # nobody vanishes for an instant
-    assumed = place = place if is_evident else _as_guess(place, last.seen)
+    assumed = place = replace(_with_named_head(place, last.seen), is_glimpse=place.is_glimpse or not is_evident)
     ways = []
     if gap is not None:  # flow lags behind those who are small and fast
         centres = np.transpose([centre_of(each.box) for each in gap])
@@ -188,14 +188,14 @@ def _comes_back(summary: Summary, time: float, tuning: Tuning) -> bool:
     return bool(gap and shared and summary.has_landmarks and 2 * area(shared) > max(area(each.box) for each in gap))
 
 
-def _as_guess(place: Detection, seen: Detection) -> Detection:
-    """A place that gets no figure, and so no landmarks. Its parts take over the head that these have shown."""
+def _with_named_head(place: Detection, seen: Detection) -> Detection:
+    """A place has no landmarks, so its parts take over the head that these have shown."""
     cells = place.cells
     if seen.head is not None:
         x, y, radius = seen.head[:3] - (seen.left, seen.top, 0)
         is_head = np.hypot(np.arange(len(cells))[:, None] - y, np.arange(cells.shape[1]) - x) <= 1.2 * radius
         cells = np.where(is_head & has_values(cells, (_TORSO, FRINGE)), np.uint8(HEAD[0]), cells)
-    return replace(place, cells=cells, is_glimpse=True)
+    return replace(place, cells=cells)
 
 
 def _may_have_left(person: Detection, width: int) -> bool:

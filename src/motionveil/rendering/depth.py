@@ -22,6 +22,7 @@ _OUTWEIGHING = 10.0  # the weight of that, so that it wins within a few frames
 _LEGS = 0.25  # their least share of somebody whose feet are seen
 _HEADS = 0.2, 0.6  # logs of the ratio of two heads between which the larger comes to be nearer; less is a child
 _HYSTERESIS = 0.15  # the evidence that the last order has on its side
+_SLIVER = 0.7  # ratio of the roots of two areas below which the smaller may be mostly hidden, and its feet misplaced
 _STEP = 0.1  # by which feet are clearly lower than others, relative to the root of the area of a body
 
 
@@ -87,4 +88,4 @@ def _lead(one: _Cues, two: _Cues) -> float:
     if one.head and two.head:
         ratio, chins = np.log(one.head.radius / two.head.radius), sum(one.head[1:3]) - sum(two.head[1:3])
         rest += float(np.sign(ratio) * np.interp(abs(ratio), _HEADS, (0, 2)) + np.sign(chins) / 100)
-    return feet + rest / 10 if one.stands and two.stands else rest
+    return feet + rest / 10 if one.stands and two.stands and small.size > _SLIVER * large.size else rest

@@ -10,6 +10,7 @@ import numpy as np
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import Head
+from ..scene.motion import grown
 from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
 from .layers import Stroke, Window, blurred, direction
 from .posture import LEG_RADII, posture_of
@@ -58,10 +59,11 @@ def continued_along_bones(person: Silhouette, others: Iterable[Silhouette]) -> S
         return person
     flanks = (pose.spine, *((each.arm[0], each.leg[0]) for each in pose.sides))
     trunk = [pose.stroke([0.85 * top + 0.15 * bottom, bottom], [LEG_RADII[0]] * 2) for top, bottom in flanks]
-    window = Window(0, 1, person.grid)
+    box = grown(person.box, round(3 * pose.reach), person.grid) or person.box
+    window = Window(complex(*box[:2]), 1, (box[3] - box[1], box[2] - box[0]))
     parts = np.where(window.mask(trunk) > 127, np.uint8(_TORSO), np.uint8(0))
     parts[window.mask(legs) > 127] = _LEG
-    body = cropped(parts, whole(person.grid), 0)
+    body = cropped(parts, box, 0)
     return _with_hidden(person, body.box, body.cells, others) if body else person
 
 

@@ -249,7 +249,7 @@ class Selection:
         covered = cells_of(_views(people), grid, _ALL if len(parts) == len(BODY_PARTS) else parts, margin)
         # A hidden person's margin gives way to whoever is kept, but none of their cells does.
         theirs = cells_of(_views(people if shown else ()), grid, _ALL)
-        seen = [each.without_guesses() for each in _views(shown)]
+        seen = [each for each in _views(shown) if not each.is_assumed]
         kept = cells_of(seen, grid, _ALL[:-1]) & ~theirs
         covered |= cells_of(_views(shown), grid, parts) & theirs  # a fringe has no names for its parts
         if shown:  # what is probably nobody, and only assumed to be there, gives way to a head that is seen

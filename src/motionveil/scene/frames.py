@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise, zip_longest
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -69,9 +69,9 @@ class Subject:
             yield self._undrawn_with([view.doubted for view in self.views])
 
     def as_discarded(self) -> Iterator[Subject]:
-        """Copies that are not drawn, with each of the poses that were given up."""
-        poses = (() if view.discarded is None else view.discarded for view in self.views)
-        return map(self._undrawn_with, zip_longest(*poses))
+        """Yield copies that are not drawn, with each pose that was given up, and the nearest in the other view."""
+        for pose in (pose for view in self.views if view.discarded is not None for pose in view.discarded):
+            yield self._undrawn_with([_nearest_pose(view, pose) for view in self.views])
 
     def _undrawn_with(self, keypoints: Sequence[Float32Array | None]) -> Subject:
         pairs = zip(self.views, keypoints, strict=True)
@@ -177,6 +177,13 @@ class SceneFrame:
     flow: Float32Array | None
     subjects: Sequence[Subject]
     held: Mask | None = None
+
+
+def _nearest_pose(view: Detection, pose: Float32Array) -> Float32Array | None:
+    """Of all keypoints (64, 4) that somebody has had in a keyframe, those whose joints are most like others."""
+    poses = (view.keypoints, view.doubted, *(() if view.discarded is None else view.discarded))
+    known = (each for each in poses if each is not None)
+    return min(known, key=lambda each: abs(with_sides_of(each, pose) - pose)[BODY].sum(), default=None)
 
 
 def _morphed(first: UInt8Array, last: UInt8Array, weight: float) -> Float32Array:
