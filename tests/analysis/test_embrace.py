@@ -45,6 +45,11 @@ def test_landmarks_last_to_the_end_of_a_track(order: int, count: int, shift: int
     assert (first.has_joints, first.head is not None) == (is_held, is_held)
 
 
+def test_interpolated_joints_jump_with_the_head() -> None:
+    jumping = replace(seen().shifted(0, -40), head=np.array(Head(180, 22, 15, 0, 1, 0, 0, -1), np.float32))
+    assert np.array(results([seen(), jumping, seen()])[1].keypoints)[0, 1] == pytest.approx(50)
+
+
 def test_joints_are_not_held_if_the_head_has_moved_on() -> None:
     assert not results([seen(), replace(seen(205), keypoints=None)])[-1].has_joints
 

@@ -45,6 +45,7 @@ from .limbs import with_limbs_in_group
 from .people import is_cut_off
 from .plausibility import (
     has_face,
+    has_loose_head,
     may_lose_head,
     share_beyond_bones,
     share_under,
@@ -66,6 +67,7 @@ _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is see
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
+_NECK = 2.3  # usual distance from the centre of a head to between the shoulders, at most, in its radii
 _STAYING = 0.8  # largest move of somebody who stays, relative to the root of their area
 _LEGS = 0.3  # least share of legs in a pair of legs
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
@@ -234,6 +236,7 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
         first, now, second = _with_same_sides(moved, 1)
         first, second = first[BODY], with_sides_of(second, first)[BODY]
         now[BODY] = first + gap[2] * (second - first)
+        now = _under_head(now, moved[0].person, moved[1]) if gap[0] != gap[1] else now
         is_instant = 0 < moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
         fits = _may_be_held(moved[0].person, moved[1]) if gap[0] == gap[1] else _are_poses_alike(first, second)
         if fits and (is_instant or _is_covered(now[BODY], person)):
@@ -268,13 +271,23 @@ def _is_in_touch(now: _Witness) -> bool:
     return shows_legs(now.person) and any(shared_cells(now.person, each) for each in now.others if each.number)
 
 
+def _under_head(keypoints: Float32Array, then: Detection, now: _Witness) -> Float32Array:
+    """Interpolated keypoints (64, 4), moved to a head that has left them if they fit there, as in a jump."""
+    if then.head is None or now.person.head is None or not has_loose_head(replace(now.person, keypoints=keypoints)):
+        return keypoints
+    moved = keypoints.copy()
+    moved[BODY, :2] += (now.person.head - then.head)[:2] + (np.array(then.keypoints) - keypoints)[:ELBOW, :2].mean(0)
+    errors = [share_beyond_bones(replace(now.person, keypoints=each), range(1, FRINGE)) for each in (moved, keypoints)]
+    return moved if errors[0] <= errors[1] else keypoints
+
+
 def _may_be_held(then: Detection, now: _Witness) -> bool:
     """Whether the joints of one other time lead to somebody's head, and explain their body. They may have moved on."""
     head, posed = now.person.head, replace(now.person, keypoints=then.keypoints)
-    if head is None or then.head is None:
+    if head is None:
         is_in_place = not is_cut_off(now.person, now.grid)
     else:
-        is_in_place = bool(np.linalg.norm((head - then.head)[:2]) < then.head[2])
+        is_in_place = bool(np.linalg.norm(np.array(then.keypoints)[:ELBOW, :2].mean(0) - head[:2]) < _NECK * head[2])
     return is_in_place and share_beyond_bones(posed, [_TORSO, _LEG]) < _UNEXPLAINED[1]
 
 
@@ -381,9 +394,12 @@ def _bridged_head(track: Sequence[_Witness], index: int, cost: float) -> Head | 
     first, second = _head_of(before), _head_of(after)
     head = Head(*(one + gap[2] * (two - one) for one, two in zip(first, second, strict=True)))
     head = head._replace(eyes=1 if min(first.eyes, second.eyes) >= 0 else -1)
+    if gap[0] == gap[1]:
+        is_own = share_under(head, track[index].person, grid=track[index].grid) > 0.5
+        return head if is_own and not _is_taken(before, track[index]) else None
     # If a mask lacks the head only for an instant, it is the mask that is wrong.
     is_covered = share_under(head, track[index].person, range(1, FRINGE + 1), track[index].grid) > 0.25
-    fits = 0 < after.time - before.time < INSTANT or is_covered
+    fits = after.time - before.time < INSTANT or is_covered
     return head if fits and _are_alike(first, second) else None
 
 
