@@ -9,6 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
+from ..scene.bones import hand_between
 from ..scene.keypoints import (
     ELBOW,
     HANDS,
@@ -95,7 +96,12 @@ def _between(seen: Sequence[_Sighting], now: Float32Array, side: int) -> Float32
     fitting = (each for each in seen if _fits(each.keypoints[HANDS[side]], each.keypoints, side))
     hands = [(each.time, hand) for each in fitting if _fits(hand := _carried(each.keypoints, now, side), now, side)]
     ends = [each for each in hands if each[0] < 0][-1:] + [each for each in hands if each[0] > 0][:1]
-    return np.average([hand for _, hand in ends], 0, [1 / abs(time) for time, _ in ends]) if ends else None
+    if len(ends) < 2:
+        return ends[0][1] if ends else None
+    (start, first), (end, second) = ends
+    hand = hand_between(first, second, start / (start - end))
+    hand[:, :2] += ((first[0] + second[0]) / 2 - hand[0])[:2]
+    return hand
 
 
 def _fits(hand: Float32Array, keypoints: Float32Array, side: int) -> bool:

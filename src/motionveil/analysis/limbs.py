@@ -29,6 +29,7 @@ from ..scene.keypoints import (
     VISIBLE,
     WRIST,
     reach_of,
+    unit,
 )
 from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection, shared_cells, united
 from .bodies import TRUNK
@@ -46,6 +47,8 @@ _STRETCHED = 1.3, 2.2  # least distances from a shoulder to its wrist, and from 
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
 _ROOM = 0.15  # around a forearm, within which somebody must be
 _STRIDE = 2.0  # by which a limb that is only interpolated may be misplaced
+_SAME_ARM, _PARALLEL = 0.55, 0.8  # largest distance of two estimates of a forearm, and least cosine of their angle
+_BAGGY = 0.65  # distance from a leg up to which a free piece may be the rest of wide trousers
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
 
 
@@ -56,11 +59,15 @@ def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
         if not person.has_joints or reach_of(np.array(person.keypoints)) < _REACH:
             return person
         person = _without_made_up_arms(_without_stunted_leg(person, keyframe.grid), keyframe)
-        for leg in _LEGS:
+        confidences = np.array(person.keypoints)[_LEGS[:, 1:], 2].sum(1)
+        for leg in _LEGS[confidences.argsort()]:  # of two on one piece, the less likely one moves
             person = _with_leg_in_place(person, leg, keyframe)
         return _with_confirmed(person, keyframe.grid)
 
-    return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+    people = [*map(checked, keyframe.detections)]
+    posed = [each for each in people if each.has_joints and each.number and not each.is_glimpse]
+    owners = (_with_own_arms(each, posed, keyframe.grid) if each in posed else each for each in people)
+    return replace(keyframe, detections=tuple(owners))
 
 
 def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, int]) -> bool:
@@ -71,7 +78,7 @@ def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, in
 
 
 def with_limbs_in_group(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> Detection:
-    """Somebody whose joints are only interpolated, with their limbs moved sideways onto those who are in touch.
+    """Somebody whose joints are only interpolated, moved sideways: the trunk onto their own, limbs onto their group.
 
     Feet come together and arms wrap around, so the last stride or reach would stick out of the group.
     """
@@ -81,6 +88,11 @@ def with_limbs_in_group(person: Detection, people: Sequence[Detection], grid: tu
     keypoints, group = np.array(person.keypoints), reduce(united, others, person)
     depths, reach = imaging.distance_transform(np.pad(group.silhouette, 1))[1:-1, 1:-1], reach_of(keypoints)
     shifts = np.array(sorted(np.linspace(-_STRIDE, _STRIDE, 61) * reach, key=abs))
+    trunk = person.silhouette & ~has_values(person.cells, HEAD)
+    own = imaging.distance_transform(np.pad(trunk, 1))[1:-1, 1:-1]
+    for half in (np.s_[:HIP], np.s_[HIP : BODY.stop]) if not person.hands else ():
+        places = complex(*keypoints[half][:2, :2].mean(0)) + shifts[abs(shifts) <= reach]
+        keypoints[half, 0] += shifts[_values_at(places, own, person).clip(max=_FLESH[0] / 2 * reach).argmax()]
     for middle, *ends in (each for each in LIMBS if each[0] >= HIP or not keypoints[HANDS[each[0] % 2]].any()):
         for joints in ([middle], ends):
             places = complex(*keypoints[joints, :2].mean(0)) + shifts
@@ -99,20 +111,23 @@ def _without_stunted_leg(person: Detection, grid: tuple[int, int]) -> Detection:
 
 
 def _with_leg_in_place(person: Detection, leg: np.ndarray, keyframe: Keyframe) -> Detection:
-    """Turn a leg that lies on nobody onto a free one nearby in the silhouette, or the figure would have three."""
+    """Turn a leg that lies on nobody or on the other onto a free one in the silhouette. Figures have two."""
     reach = reach_of(keypoints := np.array(person.keypoints))
-    if keypoints[leg[2], 2] < VISIBLE or not _is_on_nobody(keypoints[leg[1:]], keyframe, 0):
+    if keypoints[leg[2], 2] < VISIBLE or not len(shin := _along(keypoints[leg[1:]], keyframe.grid)):
+        return person
+    if _values_at(shin, rest := _unexplained(person, keypoints, leg), person).mean() >= 0.5:
         return person
     (hip, knee, ankle), turns = keypoints[leg, :2] @ (1, 1j), np.exp(1j * np.linspace(-_SWING, _SWING, 13))
     knees = np.repeat(hip + (knee - hip) * turns, len(turns))
     ankles = knees + np.tile((ankle - knee) * turns, len(turns))
-    free = np.pad(_unexplained(person, keypoints, leg) & (person.cells == _LEG), 1)
+    free = np.pad(rest & (person.cells == _LEG), 1)
     depths = (imaging.distance_transform(free)[1:-1, 1:-1] / (_CALF * reach)).clip(max=1)
     fits = _values_at(np.linspace(knees, ankles, 10), depths, person).mean(0)
     best = np.argmax(fits - 0.05 * (abs(knees - knee) + abs(ankles - ankle)) / reach)
-    if fits[best] < _ON_LEG:
-        return person
     shifts = np.array([knees[best] - knee, *[ankles[best] - ankle] * 3])
+    is_astray = abs(shifts).max() > _BAGGY * reach or _is_on_nobody(keypoints[leg[1:]], keyframe, 0)
+    if fits[best] < _ON_LEG or not is_astray:
+        return person
     keypoints[leg[1] : BODY.stop : 2, :2] += np.column_stack([shifts.real, shifts.imag])
     return corrected(person, keypoints, keyframe.grid)
 
@@ -125,6 +140,24 @@ def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:
         if _is_on_nobody(keypoints[arm[1:]], keyframe, room):
             keypoints[arm[2], 2] = min(keypoints[arm[2], 2], FAINT)
     return corrected(person, keypoints, keyframe.grid)
+
+
+def _with_own_arms(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> Detection:
+    """A forearm has one owner, but the pose network also gives it to whomever it reaches across."""
+    reach = reach_of(keypoints := np.array(person.keypoints))
+    others = (np.array(each.keypoints) for each in people if each is not person and intersection(each.box, person.box))
+    arms = [each[arm, :2] / reach for each in others for arm in _ARMS if each[arm[2], 2] >= VISIBLE]
+    for arm, hand in zip(_ARMS, HANDS, strict=True):
+        if any(_is_copy(keypoints[arm, :2] / reach, each) for each in arms):
+            keypoints[arm[1:], 2], keypoints[hand] = 0, 0
+    return corrected(person, keypoints, grid)
+
+
+def _is_copy(arm: Float32Array, other: Float32Array) -> bool:
+    """Whether an arm (3, 2) ends along another, which comes from further back. People hand in hand have two elbows."""
+    way, bones = unit(other[2] - other[1]), np.linspace(other[:2], other[1:], 10).reshape(-1, 2)
+    distance = max(np.hypot(*(arm - other)[2]), np.hypot(*(bones - arm[1]).T).min())
+    return bool(distance < _SAME_ARM and way @ unit(arm[2] - arm[1]) > _PARALLEL and way @ (arm - other)[0] > _SAME_ARM)
 
 
 def _is_on_nobody(bone: Float32Array, keyframe: Keyframe, room: int) -> bool:

@@ -12,7 +12,10 @@ from .._core.types import Mask
 from ..scene.keypoints import VISIBLE
 from ..scene.motion import flow_across, shift_of
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, has_values, shared_cells, united
+from .landmarks import shows_legs
 from .tuning import INSTANT, Tuning
+
+_WHOLE = 0.85  # share of their last view from which somebody is not passing behind another
 
 
 def separated(
@@ -38,6 +41,7 @@ def separated(
             for key in sorted(lost, key=lambda key: (key in fragments, -before[key].silhouette.sum())):
                 whole = found | whole if key in fragments else whole
                 pair = divided_by_place(expected[key], found, expected, tuning)
+                pair = pair or _side_by_side(expected[key], found, expected, tuning)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
                 if pair and key not in fragments and _is_sliver(before[key], *pair.values()):
                     pair[key] = replace(pair[key], is_glimpse=True)
@@ -67,6 +71,23 @@ def divided_by_place(
     if host.has_joints and host.head is not None and any(each.has_joints and each.head is None for each in people):
         return {}
     return {each.track: each for each in people}
+
+
+def _side_by_side(
+    lost: Detection, found: Mapping[int, Detection], expected: Mapping[int, Detection], tuning: Tuning
+) -> dict[int, Detection]:
+    """Like `divided_by_place`, for two who stand with nearly all of both in view. No joints overrule that.
+
+    In a hug, the pose network puts the head of one on the body of the other. These joints are only covered.
+    """
+    host = max(found.values(), key=lambda each: shared_cells(each, lost))
+    if host.keypoints is None:
+        return {}
+    bare = {host.track: replace(host.discarding(host.keypoints), keypoints=None, doubted=None)}
+    pair = divided_by_place(lost, bare, expected, replace(tuning, merged_share=max(_WHOLE, tuning.merged_share)))
+    if not (pair and all(map(shows_legs, pair.values()))):
+        return {}
+    return pair | {host.track: replace(pair[host.track], doubted=host.keypoints)}
 
 
 def _is_sliver(last: Detection, piece: Detection, rest: Detection) -> bool:

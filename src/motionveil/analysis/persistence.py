@@ -56,6 +56,7 @@ from .plausibility import (
 from .tuning import INSTANT, NOISE, Tuning
 
 _CONTEXT = 2.0  # seconds before and after
+_EMBRACE = 3.5  # the same for gaps in a hug
 _SLIP = 0.15, 0.45  # of shoulders against their body, in upper arms: up to which they are borne out, and from which not
 _UNEXPLAINED = 0.1, 0.25  # the same limits for the share of a torso that is far from all bones
 _HEAD_GROWTH = 1.8  # factor by which two estimates of the size of a head may differ
@@ -110,7 +111,7 @@ def persistent(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
 def bridged(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield keyframes without short gaps in joints and heads. It follows smoothing."""
     for _ in range(2):  # bridging a long gap can leave a short one, where a mask is poor
-        keyframes = _decided(_weighed(keyframes, None, tuning), _bridged, tuning)
+        keyframes = _decided(_weighed(keyframes, None, tuning), _bridged, tuning, _EMBRACE)
     return iter(keyframes)
 
 
@@ -141,6 +142,7 @@ def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
 def _weighed(keyframes: Iterable[Keyframe], weigh: _Weigh | None, tuning: Tuning) -> Iterator[_Weighed]:
     witnesses, time = dict[int, _Witness](), -np.inf
     for keyframe in keyframes:
+        time = -np.inf if keyframe.flows is None else time  # the first of a shot repeats nothing, so it counts in full
         seconds = min(max(keyframe.time - time, 1e-3), tuning.keyframe_seconds)
         before, witnesses, time = witnesses, {}, keyframe.time
         for person in keyframe.detections:
@@ -167,8 +169,10 @@ def _is_mirrored(person: Detection, last: _Witness | None) -> bool:
     return last.is_mirrored != is_mirrored(person.keypoints, last.person.keypoints)
 
 
-def _decided(weighed: Iterable[_Weighed], decide: _Decide, tuning: Tuning) -> Iterator[Keyframe]:
-    for (_, keyframe, witnesses), near in with_context(weighed, _CONTEXT):
+def _decided(
+    weighed: Iterable[_Weighed], decide: _Decide, tuning: Tuning, seconds: float = _CONTEXT
+) -> Iterator[Keyframe]:
+    for (_, keyframe, witnesses), near in with_context(weighed, seconds):
         people = {}
         for key, now in witnesses.items():
             track = [each.witnesses[key] for each in near if key in each.witnesses]
@@ -239,8 +243,9 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
         now = _under_head(now, moved[0].person, moved[1]) if gap[0] != gap[1] else now
         is_instant = 0 < moved[2].time - moved[0].time < INSTANT  # then it is the mask that is wrong
         fits = _may_be_held(moved[0].person, moved[1]) if gap[0] == gap[1] else _are_poses_alike(first, second)
-        if fits and (is_instant or _is_covered(now[BODY], person)):
-            person = with_limbs_in_group(replace(person, keypoints=now), track[index].others, track[index].grid)
+        posed = with_limbs_in_group(replace(person, keypoints=now), track[index].others, track[index].grid)
+        if fits and (is_instant or any(_is_covered(np.array(each)[BODY], person) for each in (now, posed.keypoints))):
+            person = posed
     return replace(person, head=None if head is None else np.array(head, np.float32))
 
 
@@ -257,7 +262,7 @@ def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: 
         return (nearest, nearest, 0.0) if abs(end.time - track[nearest].time) < 1.5 * cost else None
     before, after = found[place - 1 : place + 1].tolist()
     seconds = track[after].time - track[before].time
-    is_short = seconds < 3 * cost or (seconds < min(8 * cost, _CONTEXT) and _is_embraced(track[before : after + 1]))
+    is_short = seconds < 3 * cost or (seconds < min(14 * cost, _EMBRACE) and _is_embraced(track[before : after + 1]))
     return (before, after, (track[index].time - track[before].time) / seconds) if seconds and is_short else None
 
 

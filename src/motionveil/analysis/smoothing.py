@@ -12,6 +12,7 @@ import numpy as np
 
 from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
+from ..scene.bones import hand_between
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, VISIBLE, WRIST, Head, reach_of, size_of_hand, unit, with_sides_of
 from ..scene.motion import displacements, grown, is_small, moved, step_between
 from ..scene.scene import (
@@ -329,7 +330,7 @@ def _with_neighbours(person: Detection, track: Sequence[tuple[float, Detection]]
         if group == BODY and samples:  # nobody changes their size within a second
             sizes = np.log([reach_of(values) for _, values in samples])
             samples = [*compress(samples, abs(sizes - np.median(sizes)) < np.log(GROWTH))]
-        if (now := _at_present(samples, len(track))) is not None:
+        if (now := _at_present(samples, len(track), is_hand=group != BODY)) is not None:
             keypoints[group] = _steadied(now, samples, _JITTER * float(np.ptp(now[:, :2], axis=0).max()) + 0.5)
         if now is not None and group != BODY and all(time for time, _ in samples):
             places = keypoints[group, :2], keypoints[group, :2] + _swing(known, WRIST + HANDS.index(group), group)
@@ -370,13 +371,14 @@ def _on_silhouette(points: Float32Array, person: Detection) -> int:
     return sum(bool(person.silhouette_in((x, y, x + 1, y + 1))) for x, y in points.astype(int).tolist())
 
 
-def _at_present(samples: Sequence[Sample], count: int) -> Float32Array | None:
+def _at_present(samples: Sequence[Sample], count: int, *, is_hand: bool = False) -> Float32Array | None:
     """The values now, or between those before and after; None if few of `count` keyframes have any."""
     before, after = [each for each in samples if each[0] <= 0], [each for each in samples if each[0] >= 0]
     if not before or not after or 3 * len(samples) < count:
         return None
     (start, first), (end, second) = before[-1], after[0]
-    return first + np.float32(start / (start - end) if end > start else 0) * (second - first)
+    share = start / (start - end) if end > start else 0
+    return hand_between(first, second, share) if is_hand and share else first + np.float32(share) * (second - first)
 
 
 def _steadied(now: Float32Array, samples: Sequence[Sample], jitter: float) -> Float32Array:

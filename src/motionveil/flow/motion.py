@@ -16,6 +16,7 @@ from .._core.types import Clip, Float32Array, Picture, UInt8Array
 
 _SIGNATURE_SIZE = (36, 48)
 _BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
+_PAN, _SAME_VIEW = 6, 0.9  # the largest shift between two signatures in their pixels, and their least correlation then
 _MARGIN = 0.02  # distance from hidden regions at which the background begins, relative to the short side
 _SAMPLES, _MIN_SAMPLES = 600, 20  # target and minimum sample counts for fitting camera motion
 _AT_REST = 0.1  # motion in pixels of the flow below which the camera counts as static
@@ -58,12 +59,21 @@ def _signature(frame: Picture) -> Float32Array:
 
 
 def _is_cut(before: Float32Array, now: Float32Array) -> bool:
-    """Whether there is a cut between two frames: they differ strongly, by more than their brightness."""
+    """Whether there is a cut between two frames: they differ strongly, by more than their brightness or a pan."""
     if np.abs(before - now).mean() < 12.0:
         return False
     a, b = before - before.mean(), now - now.mean()
     scale = float(np.sqrt((a * a).sum() * (b * b).sum()))
-    return scale == 0 or float((a * b).sum()) / scale < 0.6
+    return scale == 0 or (float((a * b).sum()) / scale < 0.6 and not _is_pan(a, b))
+
+
+def _is_pan(before: Float32Array, now: Float32Array) -> bool:
+    """Whether the middle of each of two signatures is found in the other. A plain middle would be found anywhere."""
+    pairs = ((one, two[_PAN:-_PAN, _PAN:-_PAN]) for one, two in ((before, now), (now, before)))
+    return all(
+        middle.std() >= _BLANK and cv2.matchTemplate(other, middle, cv2.TM_CCOEFF_NORMED).max() > _SAME_VIEW
+        for other, middle in pairs
+    )
 
 
 def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Clip]:

@@ -113,6 +113,12 @@ def _dilated(mask: Mask, radius: float) -> Mask:
     return mask
 
 
+def feather(kept: Float32Array, sigma: float) -> None:
+    """Round and soften the outline of what is visible (H, W), in place and only inwards. sigma: in pixels."""
+    if (inside := kept[imaging.box_of(kept > 0, int(3 * sigma) + 1)]).size:
+        inside *= (2.5 * imaging.smooth(inside, sigma) - 1.25).clip(0, 1)
+
+
 def at_full_size(mask: Mask, size: tuple[int, int]) -> Float32Array:
     """The opacity (height, width) of a mask, with a smooth outline. It is 0 or 1: in between, pixels would leak."""
     if mask.shape == size:

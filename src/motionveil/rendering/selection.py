@@ -22,12 +22,13 @@ from ..scene.scene import AREA, FRINGE, HEAD, MANUAL, OBJECT, PERSON, SIGNS, Det
 from ..scene.storage import Scene
 from .areas import Shape
 from .background import future_plates
-from .cover import at_full_size, cells_of, cover_landmarks, protected
+from .cover import at_full_size, cells_of, cover_landmarks, feather, protected
 from .mask_video import MaskVideo
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
 """Yields the keyframes of clips, and keeps the people in them up to date; see `Analyser.live`."""
 
+_FEATHER = 1.0  # cells of blur at the outline of a held thing, whose steps would make it look cut out
 _ALL = range(1, FRINGE + 1)
 _PARTS = np.array([0, Part.HAIR, *[Part.FACE] * 4, Part.HAND, Part.ARM, Part.TORSO, Part.LEG, Part.FACE], np.uint8)
 _TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by which a frame may come after a pick
@@ -235,6 +236,8 @@ class Selection:
             for _, thing in self._things(frame.subjects, frame.grid):
                 cells |= thing
             mask[at_full_size(cells, mask.shape) > 0] = 0
+            if not is_given:
+                feather(mask, _FEATHER * len(mask) / frame.grid[0])
         kept = kept if clip.kept is None else np.maximum(kept, clip.kept)
         return replace(clip, opacity=clip.opacity * (1 - kept), kept=kept)
 

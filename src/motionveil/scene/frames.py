@@ -12,6 +12,7 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import distance_transform
+from .bones import turned_between
 from .keypoints import (
     ANKLE,
     BODY,
@@ -145,6 +146,8 @@ class Subject:
         points = np.zeros((len(self.views), *found[0].shape), np.float32)
         points[[view.keypoints is not None for view in self.views]] = found
         keypoints, shares = self._interpolated(points, _RIGID)
+        if len(found) > 1 and any(self.weights):
+            keypoints = turned_between(keypoints, found[0], found[1], self.weights[1] / sum(self.weights))
         keypoints[:, 2] *= shares
         keypoints[BODY] *= _ARM in parts
         keypoints[KNEE : BODY.stop, 2] *= _LEG in parts
