@@ -44,6 +44,7 @@ from .ownership import reassigned, with_pieces
 from .people import PeopleFinder, joined_at_seam
 from .plausibility import has_face
 from .poses import SecondLook
+from .poses.crossing import with_own_arms
 from .poses.truncation import Continuation
 from .propagation import Propagation
 from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
@@ -100,7 +101,7 @@ class Analyser:
         for keyframe in self._at_first_look(frames):
             finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
-            yield continued(with_second_look(exact, finder), finder)
+            yield with_own_arms(continued(with_second_look(exact, finder), finder), finder)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)

@@ -29,7 +29,6 @@ from ..scene.keypoints import (
     VISIBLE,
     WRIST,
     reach_of,
-    unit,
 )
 from ..scene.scene import HEAD, Detection, Keyframe, has_values, intersection, shared_cells, united
 from .bodies import TRUNK
@@ -47,7 +46,6 @@ _STRETCHED = 1.3, 2.2  # least distances from a shoulder to its wrist, and from 
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
 _ROOM = 0.15  # around a forearm, within which somebody must be
 _STRIDE = 2.0  # by which a limb that is only interpolated may be misplaced
-_SAME_ARM, _PARALLEL = 0.55, 0.8  # largest distance of two estimates of a forearm, and least cosine of their angle
 _BAGGY = 0.65  # distance from a leg up to which a free piece may be the rest of wide trousers
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
 
@@ -64,10 +62,7 @@ def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
             person = _with_leg_in_place(person, leg, keyframe)
         return _with_confirmed(person, keyframe.grid)
 
-    people = [*map(checked, keyframe.detections)]
-    posed = [each for each in people if each.has_joints and each.number and not each.is_glimpse]
-    owners = (_with_own_arms(each, posed, keyframe.grid) if each in posed else each for each in people)
-    return replace(keyframe, detections=tuple(owners))
+    return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
 
 
 def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, int]) -> bool:
@@ -140,24 +135,6 @@ def _without_made_up_arms(person: Detection, keyframe: Keyframe) -> Detection:
         if _is_on_nobody(keypoints[arm[1:]], keyframe, room):
             keypoints[arm[2], 2] = min(keypoints[arm[2], 2], FAINT)
     return corrected(person, keypoints, keyframe.grid)
-
-
-def _with_own_arms(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> Detection:
-    """A forearm has one owner, but the pose network also gives it to whomever it reaches across."""
-    reach = reach_of(keypoints := np.array(person.keypoints))
-    others = (np.array(each.keypoints) for each in people if each is not person and intersection(each.box, person.box))
-    arms = [each[arm, :2] / reach for each in others for arm in _ARMS if each[arm[2], 2] >= VISIBLE]
-    for arm, hand in zip(_ARMS, HANDS, strict=True):
-        if any(_is_copy(keypoints[arm, :2] / reach, each) for each in arms):
-            keypoints[arm[1:], 2], keypoints[hand] = 0, 0
-    return corrected(person, keypoints, grid)
-
-
-def _is_copy(arm: Float32Array, other: Float32Array) -> bool:
-    """Whether an arm (3, 2) ends along another, which comes from further back. People hand in hand have two elbows."""
-    way, bones = unit(other[2] - other[1]), np.linspace(other[:2], other[1:], 10).reshape(-1, 2)
-    distance = max(np.hypot(*(arm - other)[2]), np.hypot(*(bones - arm[1]).T).min())
-    return bool(distance < _SAME_ARM and way @ unit(arm[2] - arm[1]) > _PARALLEL and way @ (arm - other)[0] > _SAME_ARM)
 
 
 def _is_on_nobody(bone: Float32Array, keyframe: Keyframe, room: int) -> bool:
