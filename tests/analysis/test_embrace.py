@@ -31,7 +31,7 @@ def results(track: Sequence[Detection], *others: Detection) -> list[Detection]:
     return [each.detections[0] for each in bridged(keyframes, Tuning())]
 
 
-@pytest.mark.parametrize(("distance", "count", "is_bridged"), [(30, 7, True), (150, 7, False), (30, 12, False)])
+@pytest.mark.parametrize(("distance", "count", "is_bridged"), [(30, 12, True), (150, 7, False), (30, 20, False)])
 def test_a_hug_keeps_heads_and_joints(distance: int, count: int, is_bridged: bool) -> None:
     gap = results([seen(), *(seen().shifted(0, 0) for _ in range(count)), seen()], neighbour(distance))[1:-1]
     assert {(each.has_joints, each.head is not None) for each in gap} == {(is_bridged, is_bridged)}

@@ -11,6 +11,7 @@ import numpy as np
 from .._core.types import Float32Array
 from ..scene.bones import hand_between
 from ..scene.keypoints import (
+    CLEAR,
     ELBOW,
     HANDS,
     INDEX,
@@ -58,6 +59,25 @@ def without_stray_hands(keyframe: Keyframe) -> Keyframe:
     return replace(
         keyframe, detections=tuple(checked(each) if each.has_joints else each for each in keyframe.detections)
     )
+
+
+def without_unfitting_hands(person: Detection, found: Detection) -> Detection:
+    """Somebody whose interpolated hands give way to the wrists that were found. They stay covered.
+
+    `with_lasting_fingers` then moves and turns the hands with their forearms instead.
+    """
+    if found.keypoints is None or not (found.has_joints and person.has_joints):
+        return person
+    keypoints = np.array(person.keypoints)
+    for side, hand in enumerate(HANDS):
+        is_interpolated = keypoints[hand].any() and not found.keypoints[hand].any()
+        if (
+            is_interpolated
+            and found.keypoints[WRIST + side, 2] >= CLEAR
+            and not _fits(keypoints[hand], keypoints, side)
+        ):
+            keypoints[hand] = 0
+    return person.drawn_with(keypoints)
 
 
 def with_lasting_fingers(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

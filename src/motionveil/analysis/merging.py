@@ -13,6 +13,7 @@ from ..scene.keypoints import VISIBLE
 from ..scene.motion import flow_across, shift_of
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, Keyframe, cropped, has_values, shared_cells, united
 from .landmarks import shows_legs
+from .plausibility import with_covered
 from .tuning import INSTANT, Tuning
 
 _WHOLE = 0.85  # share of their last view from which somebody is not passing behind another
@@ -41,7 +42,7 @@ def separated(
             for key in sorted(lost, key=lambda key: (key in fragments, -before[key].silhouette.sum())):
                 whole = found | whole if key in fragments else whole
                 pair = divided_by_place(expected[key], found, expected, tuning)
-                pair = pair or _side_by_side(expected[key], found, expected, tuning)
+                pair = pair or _side_by_side(expected[key], found, expected, tuning, keyframe.grid)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
                 if pair and key not in fragments and _is_sliver(before[key], *pair.values()):
                     pair[key] = replace(pair[key], is_glimpse=True)
@@ -74,20 +75,24 @@ def divided_by_place(
 
 
 def _side_by_side(
-    lost: Detection, found: Mapping[int, Detection], expected: Mapping[int, Detection], tuning: Tuning
+    lost: Detection,
+    found: Mapping[int, Detection],
+    expected: Mapping[int, Detection],
+    tuning: Tuning,
+    grid: tuple[int, int],
 ) -> dict[int, Detection]:
     """Like `divided_by_place`, for two who stand with nearly all of both in view. No joints overrule that.
 
     In a hug, the pose network puts the head of one on the body of the other. These joints are only covered.
     """
     host = max(found.values(), key=lambda each: shared_cells(each, lost))
-    if host.keypoints is None:
+    bare = {host.track: replace(host, keypoints=None, doubted=None)}
+    pair = divided_by_place(lost, bare, expected, tuning)
+    if any(each.silhouette.sum() < _WHOLE * expected[key].silhouette.sum() for key, each in pair.items()):
         return {}
-    bare = {host.track: replace(host.discarding(host.keypoints), keypoints=None, doubted=None)}
-    pair = divided_by_place(lost, bare, expected, replace(tuning, merged_share=max(_WHOLE, tuning.merged_share)))
-    if not (pair and all(map(shows_legs, pair.values()))):
-        return {}
-    return pair | {host.track: replace(pair[host.track], doubted=host.keypoints)}
+    for pose in (host.keypoints, host.doubted):  # each limb may be that of either
+        pair = {key: with_covered(each, pose, None, grid) for key, each in pair.items()}
+    return pair if all(map(shows_legs, pair.values())) else {}
 
 
 def _is_sliver(last: Detection, piece: Detection, rest: Detection) -> bool:

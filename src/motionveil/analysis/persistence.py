@@ -252,18 +252,22 @@ def _bridged(track: Sequence[_Witness], index: int, cost: float) -> Detection:
 def _gap(track: Sequence[_Witness], index: int, is_found: Sequence[bool], cost: float) -> tuple[int, int, float] | None:
     """If something is missing for a short time: the indices before and after, and how much of that time has passed.
 
-    At the start and the end of a track, one side must do.
+    Where somebody comes into view or leaves it, one side must do.
     """
     found = np.flatnonzero(is_found)
     if is_found[index] or not len(found):
         return None
-    if not 0 < (place := np.searchsorted(found, index)) < len(found):
-        nearest, end = (int(found[-1]), track[-1]) if place else (int(found[0]), track[0])
-        return (nearest, nearest, 0.0) if abs(end.time - track[nearest].time) < 1.5 * cost else None
-    before, after = found[place - 1 : place + 1].tolist()
-    seconds = track[after].time - track[before].time
-    is_short = seconds < 3 * cost or (seconds < min(14 * cost, _EMBRACE) and _is_embraced(track[before : after + 1]))
-    return (before, after, (track[index].time - track[before].time) / seconds) if seconds and is_short else None
+    if 0 < (place := np.searchsorted(found, index)) < len(found):
+        before, after = found[place - 1 : place + 1].tolist()
+        seconds, is_unbroken = track[after].time - track[before].time, track[before].since == track[after].since
+        longest = min(14 * cost, _EMBRACE if is_unbroken else _CONTEXT)
+        if seconds < 3 * cost or (seconds < longest and _is_embraced(track[before : after + 1])):
+            return (before, after, (track[index].time - track[before].time) / seconds) if seconds else None
+    run = [number for number, each in enumerate(track) if each.since == track[index].since]
+    if not (known := [each for each in run if is_found[each]]) or known[0] < index < known[-1]:
+        return None
+    nearest, end = (known[0], run[0]) if index < known[0] else (known[-1], run[-1])
+    return (nearest, nearest, 0.0) if abs(track[end].time - track[nearest].time) < 1.5 * cost else None
 
 
 def _is_embraced(track: Sequence[_Witness]) -> bool:

@@ -31,7 +31,7 @@ from ..scene.scene import (
 from .bodies import GROWTH
 from .context import with_context
 from .enclosure import without_enclosed
-from .fingers import with_lasting_fingers, without_stray_hands
+from .fingers import with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .limbs import with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
@@ -239,6 +239,7 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             track = _followed(track, keyframe.time, near)
         is_bare = all(each.keypoints is None and each.head is None for _, each in track)
         steadied = person if is_bare else _with_doubted_arms(_with_neighbours(person, track), track)
+        steadied = without_unfitting_hands(steadied, person)
         detections.append(steadied if person.has_joints else with_limbs_in_group(steadied, keyframe.detections, grid))
     return replace(keyframe, detections=with_heads_apart([_with_own_head(each, steady, grid) for each in detections]))
 

@@ -14,7 +14,7 @@ from .tubes import Ball, Tube
 
 _THUMB = 0.55  # greatest distance of a thumb from the axis of a mitten, relative to the length of its palm
 # The joints of closed fingers along that axis, and the index, middle, ring and little finger across it.
-_JOINTS, _COLUMNS = (0.7, 0.92, 1.08, 1.2), (0.21, 0.07, -0.07, -0.21)
+_JOINTS, _COLUMNS = (1.0, 1.3, 1.5, 1.65), (0.25, 0.085, -0.085, -0.25)
 
 
 class Mitten(NamedTuple):
@@ -36,22 +36,22 @@ class Mitten(NamedTuple):
     def of(cls, elbow: complex, wrist: complex, knuckles: complex, thumb: complex, reach: float) -> Mitten:
         """From the joints of the pose network. These end at the knuckles, so that they would look like a stump."""
         along = knuckles - wrist + 0.1 * (wrist - elbow)
-        along = direction(along) * min(max(abs(along), 0.22 * reach), 0.36 * reach)
+        along = direction(along) * min(max(abs(along), 0.26 * reach), 0.36 * reach)
         return cls(wrist, along, min(max(2 * ((thumb - knuckles) / (along or 1)).imag, -_THUMB), _THUMB), reach)
 
     def tubes(self) -> list[Tube]:
         """Closed fingers, and the thumb."""
         wrist, along, across, reach = self
-        palm = (((0.35 + 0.7j * each, 0.08), (1.5 - abs(each) + 1.05j * each, 0.034)) for each in _COLUMNS)
-        thumb = (0.2, 0.075), (complex(0.75, across), 0.038)
+        palm = (((0.25 + 0.5j * each, 0.08), (1.75 - abs(each) + 0.95j * each, 0.036)) for each in _COLUMNS)
+        thumb = (0.2, 0.075), (complex(0.95, across), 0.038)
         return [[Ball(wrist + place * along, 0, radius * reach) for place, radius in each] for each in (*palm, thumb)]
 
     def opened(self, hand: Float32Array, share: float) -> Float32Array:
         """Keypoints (21, 4) at this share of the way from closed fingers in the place of the mitten to a hand."""
         at = as_points(hand)
         side = 1 if ((at[5] - at[17]) * (at[9] - at[0]).conjugate()).imag > 0 else -1
-        fingers = (complex(joint, side * column) for column in _COLUMNS for joint in _JOINTS)
-        closed = self.wrist + self.along * np.r_[0, np.linspace(0.2, complex(0.8, side * _THUMB), 4), [*fingers]]
+        fingers = (complex(joint * (1 - column**2), side * column) for column in _COLUMNS for joint in _JOINTS)
+        closed = self.wrist + self.along * np.r_[0, np.linspace(0.2, complex(1.05, side * _THUMB), 4), [*fingers]]
         points = closed + share * (np.array(at) - closed)
         return np.column_stack([points.real, points.imag, hand[:, 2:]]).astype(np.float32)
 

@@ -51,12 +51,14 @@ class Subject:
         weights: Their shares, by distance in time. The sum is below 1 if one of the keyframes lacks the subject.
         flows: For each view, the flow (h, w, 2) to its keyframe, where its landmarks still are. Empty in a keyframe.
         grid: The rows and columns that these flows span.
+        swings: Whether arms and hands turn between the views. Otherwise, they take the straight way.
     """
 
     views: Sequence[Detection]
     weights: Sequence[float]
     flows: Sequence[Float32Array] = ()
     grid: tuple[int, int] = (1, 1)
+    swings: bool = True
 
     @property
     def box(self) -> Box:
@@ -146,7 +148,7 @@ class Subject:
         points = np.zeros((len(self.views), *found[0].shape), np.float32)
         points[[view.keypoints is not None for view in self.views]] = found
         keypoints, shares = self._interpolated(points, _RIGID)
-        if len(found) > 1 and any(self.weights):
+        if self.swings and len(found) > 1 and any(self.weights):
             keypoints = turned_between(keypoints, found[0], found[1], self.weights[1] / sum(self.weights))
         keypoints[:, 2] *= shares
         keypoints[BODY] *= _ARM in parts
