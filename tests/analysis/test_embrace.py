@@ -7,12 +7,13 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.limbs import with_limbs_in_group
+from motionveil.analysis.merging import separated
 from motionveil.analysis.persistence import bridged
 from motionveil.analysis.tuning import Tuning
 from motionveil.rendering.outlines import continued_along_bones
 from motionveil.scene.frames import Subject
-from motionveil.scene.keypoints import Head
-from motionveil.scene.scene import FRINGE, Detection
+from motionveil.scene.keypoints import BODY, HIP, Head
+from motionveil.scene.scene import FRINGE, Detection, united, whole
 
 from .test_limbs import GRID, LEFT_ARM, LEFT_LEG, LEG, body, keyframe_of
 
@@ -71,3 +72,21 @@ def test_legs_that_a_neighbour_has_taken_are_drawn() -> None:
     assert one and two  # noqa: PT018
     assert (continued_along_bones(one, [two]).parts == LEG).sum() > 0.7 * (two.parts == LEG).sum()
     assert continued_along_bones(one, []) is one
+
+
+def test_an_interpolated_trunk_moves_onto_its_silhouette() -> None:
+    moved = with_limbs_in_group(body([*range(BODY.stop)], (35, 0)), [neighbour(-30)], GRID)
+    assert np.array(moved.keypoints)[[0, 1, HIP, HIP + 1], 0].mean() < 200
+
+
+def test_landmarks_last_until_somebody_is_out_of_view_for_a_while() -> None:
+    assert results([seen(), seen().shifted(0, 0), *(neighbour(0) for _ in range(6)), seen()])[1].has_joints
+
+
+def test_the_head_of_one_on_the_body_of_another_does_not_merge_them() -> None:
+    former = np.array(body(LEFT_ARM, (70, -100)).keypoints)
+    merged = replace(united(seen(), neighbour(-90)), head=seen(90).head, doubted=former)
+    later = replace(keyframe_of(merged), times=(0.2,), flows=np.zeros((1, 9, 9, 2), np.float32))
+    _, divided = separated([keyframe_of(seen(), neighbour(-90)), later], Tuning())
+    assert [(each.track, each.has_joints) for each in divided.detections] == [(1, False), (2, False)]
+    assert all(each.within(whole(GRID))[60, [310, 323]].all() for each in divided.detections)  # wrist and fingers

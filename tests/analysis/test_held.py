@@ -10,7 +10,7 @@ from motionveil import Rectangle
 from motionveil._core.types import Mask, UInt8Array
 from motionveil.analysis.sources import TORSO
 from motionveil.pipeline.methods import where_in
-from motionveil.rendering.cover import protected
+from motionveil.rendering.cover import feather, protected
 from motionveil.scene.edits import Edit
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import Detection
@@ -114,3 +114,11 @@ def test_a_badge_on_a_chest_stays_covered_but_as_small_a_thing_beside_it_does_no
     frames = film(COUNT, (RED, lambda t: 100))
     frames[:, 70:77, left : left + 7] = THING
     assert (covered(frames, with_heads(frames))[1:, 73, left + 3] == is_worn).all()
+
+
+def test_the_outline_of_a_thing_is_softened_only_inwards() -> None:
+    mask = np.pad(np.ones((30, 30), np.float32), 20)
+    mask[30, 30] = 0
+    feather(soft := mask.copy(), 2)
+    assert (soft <= mask).all()
+    assert 0 < soft[20, 40] < soft[21, 40] < soft[25, 40] == 1

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.fingers import without_unfitting_hands
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.limbs import with_checked_limbs
 from motionveil.analysis.poses import SecondLook
@@ -131,3 +132,20 @@ def test_the_joints_of_somebody_distant_give_way_to_those_that_fill_the_outline(
     assert found.doubted is squeezed
     assert looked_at(person, peak=0.2) is person
     assert looked_at(right := body([])) is right
+
+
+def test_a_leg_on_the_other_moves_onto_the_free_one() -> None:
+    keypoints = true_joints()
+    keypoints[LEFT_LEG] = mirrored(keypoints)[LEFT_LEG] + (7, 0, -0.1, 0)
+    assert abs(checked(replace(body([]), keypoints=keypoints)) - true_joints())[BODY].max() < 15
+
+
+@pytest.mark.parametrize(("way", "is_found", "is_drawn"), [(1, False, True), (-1, False, False), (-1, True, True)])
+def test_an_interpolated_hand_does_not_point_back(way: int, is_found: bool, is_drawn: bool) -> None:
+    found = body(LEFT_ARM[2:], (0, 12))
+    keypoints = np.array(found.keypoints)
+    keypoints[HANDS[0]] = keypoints[WRIST] + np.outer(np.arange(21), (0, way, 0, 0))
+    person = replace(found, keypoints=keypoints)
+    person = without_unfitting_hands(person, person if is_found else found)
+    assert bool(person.hands) == is_drawn
+    assert is_drawn or np.array_equal(np.array(person.doubted), keypoints)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import pairwise
 
 import cv2
@@ -58,7 +58,7 @@ class Subject:
     weights: Sequence[float]
     flows: Sequence[Float32Array] = ()
     grid: tuple[int, int] = (1, 1)
-    swings: bool = True
+    swings: bool = field(default=True, kw_only=True)
 
     @property
     def box(self) -> Box:
