@@ -7,6 +7,7 @@ import pytest
 
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.fingers import with_lasting_fingers, without_stray_hands
+from motionveil.analysis.sightings import sightings
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import (
@@ -42,7 +43,10 @@ def waving(degrees: float = 90, hand: float = 1, wrist: float = 1, turn: complex
 
 def hands_of(people: list[Detection], side: int = 0) -> np.ndarray:
     keyframes = keyframes_of(people)
-    found = (with_lasting_fingers(each, keyframes).detections[0].keypoints for each in keyframes)
+    people = [each.detections[0] for each in keyframes]
+    found = (
+        with_lasting_fingers(each, sightings(each, keyframes, index)).keypoints for index, each in enumerate(people)
+    )
     return np.array([np.array(each)[HANDS[side]] for each in found])
 
 

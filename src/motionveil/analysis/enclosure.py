@@ -1,12 +1,13 @@
-"""A shape without head or limbs, whose outline is largely that of other people, gets no figure. It stays covered.
+"""A shape without head or limbs gets no figure if it is fleeting, or enclosed by other people. It stays covered.
 
-Such a shape is the dark gap between heads, or a glimpse of somebody behind them. Drawn, it would look like neither.
+Such a shape is a post, a bag, the dark gap between heads, or a glimpse of somebody. Drawn, it would look like none.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import takewhile
 from typing import NamedTuple
 
 import numpy as np
@@ -14,9 +15,11 @@ import numpy as np
 from ..imaging import dilate
 from ..scene.scene import Detection, Keyframe, intersection
 from .context import with_context
+from .tuning import CERTAIN, INSTANT
 from .votes.voters import is_drawn
 
 _SECONDS = 3.0  # before and after, over which a track is judged
+_FLEETING = 1.0  # seconds for which an uncertain shape must last
 _RIM, _ENCLOSED = 3, 0.35  # cells around a silhouette, and the mean share of them from which others enclose it
 
 
@@ -31,12 +34,26 @@ def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     for now, near in with_context(map(_measured, keyframes), _SECONDS):
         shares = {key: np.array([each.shares[key] for each in near if key in each.shares]) for key in now.shares}
         enclosed = {key for key, each in shares.items() if each.min() >= 0 and each.mean() > _ENCLOSED}
+        enclosed |= {key for key in now.shares if _is_fleeting(key, now, near)}
         # An assumed glimpse would lose the margin around its head.
         people = (
             replace(each, is_glimpse=True, is_assumed=False) if each.track in enclosed else each
             for each in now.keyframe.detections
         )
         yield replace(now.keyframe, detections=tuple(people))
+
+
+def _is_fleeting(key: int, now: _Measured, near: Sequence[_Measured]) -> bool:
+    """Whether a track comes and goes within a shot, and has no landmarks in between."""
+    index = [each.keyframe for each in near].index(now.keyframe)
+    before, after = (len([*takewhile(lambda each: key in each.shares, near[index::way])]) for way in (-1, 1))
+    run = near[index - before + 1 : index + after]
+    if before > index or index + after == len(near) or any(each.shares[key] < 0 for each in run):
+        return False
+    seen = [one for each in run for one in each.keyframe.detections if one.track == key]
+    is_cut = any(each.keyframe.flows is None for each in (run[0], near[index + after]))
+    is_certain = seen[0].is_hand or np.mean([each.score for each in seen]) >= CERTAIN
+    return not is_cut and run[-1].time - run[0].time < (INSTANT / 2 if is_certain else _FLEETING)
 
 
 def _measured(keyframe: Keyframe) -> _Measured:

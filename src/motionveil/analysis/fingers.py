@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 
@@ -22,24 +21,17 @@ from ..scene.keypoints import (
     WRIST,
     reach_of,
     size_of_hand,
-    with_sides_of,
+    unit,
 )
 from ..scene.scene import Detection, Keyframe
+from .sightings import Sighted
 
 _SECONDS = 0.25  # in which a sighting loses a factor of e
-_SPAN = 0.2  # longest time for which it stands
 _GAIN = 1.6  # certainty at the end of a long run of sightings; from 1, a hand has its full shape
 _ASTRAY = 0.4  # upper arms between a hand and a wrist, from which they do not move together
 _HUGE = 0.6  # longest palm, in upper arms, of somebody who is too far away for perspective to enlarge it
+_FLAT, _FOLDED = 0.6, -0.5  # upper arms from which a forearm shows its direction; least cosine of its hand with that
 _STRAY = 0.35, 0.65  # upper arms from which a hand is not drawn: if nearer to the elbow, and in any case
-
-
-class _Sighting(NamedTuple):
-    """Somebody's keypoints (64, 4) at a time in seconds from now."""
-
-    time: float
-    weight: float
-    keypoints: Float32Array
 
 
 def without_stray_hands(keyframe: Keyframe) -> Keyframe:
@@ -52,13 +44,24 @@ def without_stray_hands(keyframe: Keyframe) -> Keyframe:
             forearm = [ELBOW + side, WRIST + side]
             to_elbow, to_wrist = np.hypot(*(keypoints[forearm] - keypoints[group.start])[:, :2].T) / reach
             is_huge = in_frame[KNEE + side] and size_of_hand(keypoints[group]) > _HUGE * reach
-            if is_huge or (in_frame[forearm].all() and to_wrist > np.clip(to_elbow, *_STRAY)):
+            if (
+                is_huge
+                or _is_folded(keypoints, side)
+                or (in_frame[forearm].all() and to_wrist > np.clip(to_elbow, *_STRAY))
+            ):
                 keypoints[group] = 0
         return person.drawn_with(keypoints)
 
     return replace(
         keyframe, detections=tuple(checked(each) if each.has_joints else each for each in keyframe.detections)
     )
+
+
+def _is_folded(keypoints: Float32Array, side: int) -> bool:
+    """Whether a hand points back along its forearm. No wrist bends so far."""
+    hand, forearm = keypoints[HANDS[side], :2], (keypoints[WRIST + side] - keypoints[ELBOW + side])[:2]
+    is_flat = np.hypot(*forearm) > _FLAT * reach_of(keypoints)
+    return bool(is_flat and (hand[9] - hand[0]) @ unit(forearm) < _FOLDED * size_of_hand(hand))
 
 
 def without_unfitting_hands(person: Detection, found: Detection) -> Detection:
@@ -80,19 +83,12 @@ def without_unfitting_hands(person: Detection, found: Detection) -> Detection:
     return person.drawn_with(keypoints)
 
 
-def with_lasting_fingers(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+def with_lasting_fingers(person: Detection, track: Sequence[Sighted]) -> Detection:
     """Give a wrist the hand that it has just before and after. Its confidence falls as sightings get rarer."""
-    index = near.index(keyframe)
-    people = (_with_fingers(each, near, index) if each.has_joints else each for each in keyframe.detections)
-    return replace(keyframe, detections=tuple(people))
-
-
-def _with_fingers(person: Detection, near: Sequence[Keyframe], index: int) -> Detection:
     own = np.array(person.keypoints)
-    track = [*_sightings(person, near, index, -1)][::-1] + [*_sightings(person, near, index, 1)][1:]
     for side, group in enumerate(HANDS):
         seen = [each for each in track if each.keypoints[group.start, 2] >= VISIBLE]
-        certainty = min(1.0, _GAIN * sum(each.weight for each in seen))
+        certainty = min(1.0, _GAIN / _SECONDS * sum(each.seconds * np.exp(-abs(each.time) / _SECONDS) for each in seen))
         hand = own[group] if own[group].any() else _between(seen, own, side)
         if hand is not None and _fits(hand, own, side) and (certainty < 1 or not own[group].any()):
             own[group] = hand
@@ -100,18 +96,7 @@ def _with_fingers(person: Detection, near: Sequence[Keyframe], index: int) -> De
     return person.drawn_with(own)
 
 
-def _sightings(person: Detection, near: Sequence[Keyframe], index: int, way: int) -> Iterator[_Sighting]:
-    """Yield somebody's joints from an index on, forwards (way 1) or backwards (-1), with left and right as they are."""
-    last = np.array(person.keypoints)
-    for other in range(index, len(near) if way > 0 else -1, way):
-        found = (each for each in near[other].detections if each.track == person.track and each.has_joints)
-        if (same := next(found, None)) is not None:
-            last, time = with_sides_of(np.array(same.keypoints), last), near[other].time - near[index].time
-            seconds = np.clip(near[other].time - near[other - 1].time, 0, _SPAN) if other else _SPAN
-            yield _Sighting(time, float(seconds / _SECONDS * np.exp(-abs(time) / _SECONDS)), last)
-
-
-def _between(seen: Sequence[_Sighting], now: Float32Array, side: int) -> Float32Array | None:
+def _between(seen: Sequence[Sighted], now: Float32Array, side: int) -> Float32Array | None:
     """The mean of the last hand (21, 4) before and the first after, each at the wrist of keypoints (64, 4)."""
     fitting = (each for each in seen if _fits(each.keypoints[HANDS[side]], each.keypoints, side))
     hands = [(each.time, hand) for each in fitting if _fits(hand := _carried(each.keypoints, now, side), now, side)]

@@ -109,7 +109,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
-            summary.handedness += _handedness(each)
+            summary.handedness += _handedness(each) * float(each.silhouette.sum() ** 0.5)  # slivers tell little
             summary.belonging += 1 if each.is_glimpse else -1
             summary.has_landmarks |= each.keypoints is not None or each.head is not None
             if each.colours is not None:

@@ -30,12 +30,14 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .context import with_context
+from .doubles import without_double_hands
 from .enclosure import without_enclosed
 from .fingers import with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .limbs import with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
+from .sightings import sightings, with_steady_depths
 from .spikes import SPIKE_SECONDS, without_spikes
 from .tuning import CERTAIN, INSTANT, Tuning
 from .turns import turned
@@ -67,7 +69,7 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
 
 def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
     seconds = _REACH * tuning.keyframe_seconds
-    keyframes = turned(plausible(keyframes), tuning, is_live=is_live)
+    keyframes = turned(map(without_double_hands, plausible(keyframes)), tuning, is_live=is_live)
     if is_live:  # the other steps would take ten more seconds
         windows = with_context(keyframes, seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
@@ -76,10 +78,10 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
     keyframes = unblinking(map(with_checked_limbs, bridged(keyframes, tuning)), tuning)
-    keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
+    keyframes = with_lasting_limbs(map(without_double_hands, map(without_stray_hands, voted(keyframes))), tuning)
     keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
-    keyframes = (_with_faces(_with_vagueness(with_lasting_fingers(each, near), near), near) for each, near in windows)
+    keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
     return without_enclosed(keyframes)
 
 
@@ -181,6 +183,16 @@ def _jump(person: Detection, last: Detection | None, flow: Float32Array | None, 
     there = last.shifted(*step_between(last, now)) if is_small(now) else moved(last, flow, grid)
     pairs = ((shared_cells(now, each), now.cells.sum() + each.cells.sum()) for each in (last, there))
     return 1 - max(shared / max(1, int(both) - shared) for shared, both in pairs)
+
+
+def _with_steady_limbs(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    def steadied(person: Detection) -> Detection:
+        track = sightings(person, near, near.index(keyframe))
+        return with_steady_depths(with_lasting_fingers(person, track), track)
+
+    return replace(
+        keyframe, detections=tuple(steadied(each) if each.has_joints else each for each in keyframe.detections)
+    )
 
 
 def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

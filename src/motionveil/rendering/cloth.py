@@ -13,12 +13,14 @@ from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.motion import warped
 from ..scene.scene import has_values
 from .layers import Window, blurred, direction, lit, slopes
+from .posture import posture_of
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person
 _STIFFNESS = 0.12  # share of its distortion that cloth loses in each frame
 _DEEPEST = 0.25  # change of brightness in a fold; deeper ones look like stains
 _STEP = 5  # cells between the samples of its maps, until a flow has its own
-_SETTLING = 0.25  # seconds over which a waist and sleeves are averaged
+_SETTLING = 0.25  # seconds over which a waist, sleeves and the build are averaged
+_GROWTH = 1.6  # factor from which a change of build is no noise
 _TURN = 0.7  # cosine of the most by which a body turns within a frame
 _FULL = 0.45, 0.6  # shares of the frame between which somebody comes to fill it
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
@@ -97,11 +99,14 @@ class Cloth:
         self._offsets = np.zeros((1, 1, 2), np.float32)  # from each place to that in the texture, in cells
         self._arms = np.zeros((1, 1), np.float32)  # by place, the share of the recent past in which it was an arm
         self.waist, self._time = Waist.of(person), -np.inf
+        self.reach = posture_of(person, None, ()).reach  # it sets the width of limbs, which must not pulse
 
     def advance(self, person: Silhouette, flow: Float32Array | None, time: float) -> None:
         """Move the texture by the flow (h, w, 2) to the previous frame. time: in seconds."""
         memory = float(np.exp((self._time - time) / _SETTLING)) if flow is not None and time > self._time else 0.0
         self.waist, self._time = Waist.of(person).after(self.waist, memory), time
+        reach = posture_of(person, None, ()).reach
+        self.reach = reach + memory * (self.reach - reach) * (1 / _GROWTH < self.reach / reach < _GROWTH)
         size, (rows, columns) = float(np.sqrt(person.shares.sum())), self._grid
         self._size = self._size if 0.4 * size < self._size < 2.5 * size else size
         if flow is None:

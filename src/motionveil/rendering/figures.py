@@ -12,7 +12,6 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
-from ..imaging import distance_transform
 from ..scene.keypoints import (
     Head,
     size_of_hand,
@@ -69,19 +68,23 @@ def layers_of(
 ) -> Iterator[Layer]:
     """Draw a figure from back to front, for a picture with `scale` pixels per cell. others: heads behind it."""
     head = _distant_head(person, cloth.waist) if person.head is None else skull_of(Head(*person.head.tolist()))
-    pose = posture_of(person, head, others)
+    pose = posture_of(person, head, others)._replace(reach=cloth.reach)
     sides, reach = pose.limbs, pose.reach
     layers = [body := _body(person, pose, outfit, cloth, scale)]
     skull = None
     if head is not None:
         layers.append(skull := heads.layer(head, scale))
+
+    def add(limb: Layer, hidden: float) -> None:
+        layers.append(behind(limb if skull is None else behind(limb, skull, hidden), body, hidden))
+
     for side in (each for each in sides if each.opacity):
-        layers.append(behind(sleeve_of(side, reach, skull, outfit.top, cloth, scale), body, side.hidden))
+        add(sleeve_of(side, reach, skull, outfit.top, cloth, scale), side.hidden)
         if side.hand is None:
-            layers.append(behind(hand_of(side, reach, scale), body, side.hidden))
+            add(hand_of(side, reach, scale), side.hidden)
     for side in sides:  # nothing hides fingers that were seen
         if side.hand is not None and side.opacity:
-            layers.append(behind(hand_of(side, reach, scale), body, side.hidden))
+            add(hand_of(side, reach, scale), side.hidden)
     layers += traced_arms(outfit.sleeves, cloth, scale)
     return with_shadows(layers, 0.035 * float(np.sqrt(person.shares.sum())))
 
@@ -129,7 +132,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         shape = cv2.min(shape, cv2.max(whole, ~faces))  # no limb is added where somebody else's head was seen
         _dress(colours, shape, pose, outfit, window)
     elif is_lone_hand(person):
-        skin = _skin(part([_HAND, _ARM, _LEG, *HEAD[1:]]), whole, size)  # the parts confuse these in a lone hand
+        skin[:] = 255
         if outfit.sleeves:
             clothe(skin, shape, colours, outfit.sleeves, window)
     elif head is not None:
@@ -162,7 +165,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
 
 
 def _with_hair(colours: UInt8Array, head: UInt8Array, whole: UInt8Array, person: Silhouette, size: float) -> UInt8Array:
-    """A picture (h, w, 3) of a shape without a head, darker where the parts show one. See `_skin`."""
+    """A picture (h, w, 3) of a shape without a head, darker where the parts show one."""
     hair = (blurred(head, 0.04 * size) / (blurred(whole, 0.04 * size) + np.float32(1))).clip(0, 0.85)
     hair *= np.float32(np.interp(np.sqrt(person.shares.sum()) / min(person.grid), _NEAR, (1, 0)))
     if person.box[1] <= 0:  # the parts put a little hair on any trunk that the frame cuts off
@@ -199,14 +202,6 @@ def _around_legs(pose: Posture, grid: tuple[int, int]) -> Iterator[complex]:
     for joint in (each for side in pose.sides if side.seen > 2 for each in side.leg[1:]):
         for point in (joint + way * (0.2 + 0.2j) * pose.reach for way in (-1, 1)):
             yield complex(min(max(point.real, 0), grid[1] - 1), min(max(point.imag, 0), grid[0] - 1))
-
-
-def _skin(bare: UInt8Array, whole: UInt8Array, size: float) -> UInt8Array:
-    """The mask of the skin in a silhouette, given that of its bare parts. size: the root of its area, in pixels."""
-    skin = (blurred(bare, 0.02 * size) > 0.5 * blurred(whole, 0.02 * size)) * np.uint8(255)
-    clothes = _without_crumbs(cv2.subtract(whole, skin), 0.15 * size**2)  # smaller ones would be blotches
-    skin[distance_transform(clothes < 128) > distance_transform(cv2.subtract(whole, clothes) < 128)] = 255
-    return np.asarray(skin)
 
 
 def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:

@@ -74,14 +74,15 @@ class Forearms:
                 # A hand in front of somebody else often lies in their silhouette.
                 owner = arm.owner if arm.owner in found and not is_lone_hand(person) else person.number
                 if owner != person.number or not posture_of(person, None, ()).has_joints:  # or it is out of their reach
-                    found[owner].append(arm)
+                    found[max(owner, person.number, key=[*found].index)].append(arm)  # neither may hide it
         self._last, self._time = [arm for each in found.values() for arm in each], time
         return [found[each.number] for each in people]
 
 
 def is_lone_hand(person: Silhouette) -> bool:
-    """Whether a silhouette has no head, and much of it is hand."""
-    return person.head is None and bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
+    """Whether a silhouette has no head, and is all hand or arm. See `Detection.as_drawn`."""
+    is_bare = person.head is None and bool(has_values(person.parts, (0, _HAND, _ARM)).all())
+    return is_bare and bool(person.shares[person.parts == _HAND].sum() > 0.2 * person.shares.sum())
 
 
 def shows_fingers(person: Silhouette) -> bool:
@@ -98,7 +99,9 @@ def _forearms(person: Silhouette, people: Sequence[Silhouette], last: Sequence[F
         if not person.has_arms:
             yield Forearm(hand, wrist, complex(rays[0]), 0.35 * palm, palm, {person.number: 1})
             continue
-        rays = rays[(rays / rays[0]).real > -0.1]  # no wrist bends further
+        # No wrist bends further than a right angle, but a hand may be misread while its forearm stays.
+        former = [each.back for each in last if each.hand is not None and abs(each.wrist - wrist) < 1.5 * each.palm]
+        rays = rays[((rays / rays[0]).real > -0.1) | ((rays[:, None] / former).real > 0.9).any(1)]
         evidence = _evidence(wrist, palm * rays, near, beyond=0.8).mean(1)
         back = _mode(rays, (evidence + 0.1) ** 6 * np.exp(_STIFFNESS * (rays / rays[0]).real))
         own = Forearm(hand, wrist, back, 0, palm, {})
