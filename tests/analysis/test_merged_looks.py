@@ -47,7 +47,7 @@ def test_a_hand_in_front_of_somebody_else_stays_a_hand() -> None:
 def test_an_uncertain_glimpse_within_a_shot_gets_no_figure_but_is_reported(
     index: int, score: float, number: int
 ) -> None:
-    keyframes, summaries = keyframes_of([replace(body(80, 30), score=score)] * 3), dict[int, Summary]()
+    keyframes, summaries = keyframes_of([replace(walker(), score=score)] * 3), dict[int, Summary]()
     keyframes = [replace(each, detections=each.detections * (each.index == index)) for each in keyframes]
     list(summarise(keyframes, summaries, Tuning()))
     (track,) = resolve(summaries, Tuning()).values()

@@ -181,9 +181,27 @@ def test_a_head_alone_has_a_neck_but_no_scraps_of_cloth() -> None:
     assert (picture[..., 0] >= picture[..., 2]).all()
 
 
+@pytest.mark.parametrize("rest", ["arm", "torso"])
 @pytest.mark.parametrize("head", [None, Head(100, 35, 14, 0, 1, 0, 0, -1)])
-def test_a_large_hand_without_fingers_is_bare_only_if_it_is_not_on_a_trunk(head: Head | None) -> None:
-    parts = np.full((160, 160), 1 + BODY_PARTS.index("torso"), np.uint8)
+def test_a_large_hand_without_fingers_is_bare_only_if_it_is_not_on_a_trunk(head: Head | None, rest: str) -> None:
+    parts = np.full((160, 160), 1 + BODY_PARTS.index(rest), np.uint8)
     parts[60:] = 1 + BODY_PARTS.index("hand")
     red, _, blue = picture_of(parts, head=head)[130, 100].tolist()
-    assert (red > blue) == (head is None)
+    assert (red > blue) == (head is None and rest == "arm")
+
+
+@pytest.mark.parametrize(("depth", "is_hidden"), [(-60, False), (60, True)])
+def test_a_head_hides_a_hand_behind_it(depth: int, is_hidden: bool) -> None:
+    keypoints, head = np.array(walker().keypoints), Head(70, 35, 14, 0, 1, 0, 0, 1)
+    keypoints[ELBOW:HIP:2] = [(x, 28, 1, depth) for x in (42, 66, 72, 72, 70)]
+    assert (block("torso", keypoints, head)[28, 70, 0] < 120) == is_hidden  # hair is darker than skin
+
+
+@pytest.mark.parametrize(("growth", "expected"), [(1.2, 1.0), (2.0, 2.0)])
+def test_limbs_keep_their_width_while_bones_tremble(growth: float, expected: float) -> None:
+    cells, keypoints = np.ones((9, 9), np.uint8), np.array(walker().keypoints)
+    person = Silhouette(1, (0, 0, 9, 9), (200, 200), cells.astype(np.float32), cells, keypoints)
+    (cloth := Cloth([], person)).advance(person, None, 0.0)
+    before = cloth.reach
+    cloth.advance(person._replace(keypoints=keypoints * np.float32(growth)), np.zeros((40, 40, 2), np.float32), 0.04)
+    assert cloth.reach / before == pytest.approx(expected, abs=0.05)

@@ -88,3 +88,14 @@ def test_lone_hands_share_an_outfit_and_bodies_do_not() -> None:
     outfits = StandIn(seed=1)._outfits()
     assert _outfit_of(hand_with(LEFT), outfits) == _outfit_of(hand_with(RIGHT)._replace(number=2), outfits)
     assert _outfit_of(body_at(LEFT, 1), outfits) != _outfit_of(body_at(RIGHT, 2), outfits)
+
+
+@pytest.mark.parametrize("is_cut", [False, True])
+def test_a_forearm_stays_when_its_hand_is_misread(is_cut: bool) -> None:
+    forearms, person = Forearms(), hand_with(100 + 145j)
+    forearms([person], 0, is_cut=True)
+    keypoints = np.array(person.keypoints)
+    keypoints[HANDS[0]][1:, :2] = 116, 96
+    person.shares[:72] = 0  # no arm lies behind the misread wrist
+    arm = forearms([person._replace(keypoints=keypoints)], 0.2, is_cut=is_cut)[0][-1]
+    assert (arm.back.imag > 0.9) != is_cut

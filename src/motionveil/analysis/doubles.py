@@ -10,6 +10,7 @@ from .._core.types import Float32Array
 from ..scene.keypoints import HANDS, INDEX, PINKY, VISIBLE, WRIST
 from ..scene.scene import Detection, Keyframe
 from .landmarks import is_same_hand
+from .plausibility import corrected
 
 
 def without_double_hands(keyframe: Keyframe) -> Keyframe:
@@ -22,7 +23,7 @@ def without_double_hands(keyframe: Keyframe) -> Keyframe:
             points[person][HANDS[side]] = 0
         else:
             taken.append(points[person][HANDS[side]])
-    people = (each.drawn_with(points[each]) if each in points else each for each in keyframe.detections)
+    people = (corrected(each, points[each], keyframe.grid) if each in points else each for each in keyframe.detections)
     return replace(keyframe, detections=tuple(people))
 
 

@@ -30,7 +30,7 @@ class _Measured(NamedTuple):
 
 
 def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
-    """Yield keyframes whose enclosed shapes are glimpses. Tracks with landmarks within a few seconds are spared."""
+    """Yield keyframes in which such shapes are glimpses. Whoever has landmarks within seconds is not enclosed."""
     for now, near in with_context(map(_measured, keyframes), _SECONDS):
         shares = {key: np.array([each.shares[key] for each in near if key in each.shares]) for key in now.shares}
         enclosed = {key for key, each in shares.items() if each.min() >= 0 and each.mean() > _ENCLOSED}

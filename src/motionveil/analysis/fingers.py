@@ -24,6 +24,7 @@ from ..scene.keypoints import (
     unit,
 )
 from ..scene.scene import Detection, Keyframe
+from .plausibility import corrected
 from .sightings import Sighted
 
 _SECONDS = 0.25  # in which a sighting loses a factor of e
@@ -50,7 +51,7 @@ def without_stray_hands(keyframe: Keyframe) -> Keyframe:
                 or (in_frame[forearm].all() and to_wrist > np.clip(to_elbow, *_STRAY))
             ):
                 keypoints[group] = 0
-        return person.drawn_with(keypoints)
+        return corrected(person, keypoints, keyframe.grid)
 
     return replace(
         keyframe, detections=tuple(checked(each) if each.has_joints else each for each in keyframe.detections)

@@ -13,15 +13,12 @@ from .._core.types import BODY_PARTS, Float32Array
 from ..scene.keypoints import (
     ANKLE,
     BODY,
-    COVERED,
     ELBOW,
     FAINT,
     HANDS,
     HIP,
-    INDEX,
     KNEE,
     SHOULDER,
-    TOE,
     VISIBLE,
     WRIST,
     Head,
@@ -29,14 +26,13 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, has_values, intersection, united, whole
+from ..scene.strokes import cover_limbs
 from .heads import with_head
 from .landmarks import hull_of
 from .tuning import NOISE
 
 _HAND = 1 + BODY_PARTS.index("hand")
 _BONES = (SHOULDER, HIP), (SHOULDER, ELBOW), (ELBOW, WRIST), (HIP, KNEE), (KNEE, ANKLE)
-_LIMBS, _WIDTH = ((SHOULDER, ELBOW, WRIST, INDEX), (HIP, KNEE, ANKLE, TOE)), 0.36  # their width is in upper arms
-_FINGERS = 0.64  # width of the place in which they may be, in upper arms
 _FLESH = 0.6  # around bones, in upper arms
 _NECK = 3.4  # longest distance from the centre of a head to between the shoulders, in its radii
 _AT_WRIST, _ASTRAY = 0.6, 1.6  # distances in upper arms up to which a hand is at a wrist, and from which it is not
@@ -146,13 +142,8 @@ def with_covered(
     """Somebody whose fringe includes limbs (64, 4) and a head that are given up. These may be right after all."""
     cells = np.zeros(grid, np.uint8)
     if keypoints is not None:
-        limbs = (keypoints[np.add(each, side)] for each in _LIMBS for side in (0, 1))
-        lines = [np.rint(each[:, :2]).astype(np.int32) for each in limbs if each[2, 2] >= COVERED]
-        cv2.polylines(cells, lines, False, FRINGE, int(min(_WIDTH * reach_of(keypoints) + 3, 9_999)))
-        for wrist, knuckle in (keypoints[[WRIST + side, INDEX + side]] for side in (0, 1)):
-            if wrist[2] >= COVERED:  # the joints end at the knuckles
-                fingers = np.rint([(knuckle + 0.6 * (knuckle - wrist))[:2]] * 2).astype(np.int32)
-                cv2.polylines(cells, [fingers], False, FRINGE, int(min(_FINGERS * reach_of(keypoints) + 3, 9_999)))
+        cover_limbs(cells.view(bool), keypoints, is_doubted=True)
+        cells *= FRINGE
         person = person.discarding(keypoints)
     if head is not None:  # on the silhouette, it stays covered if only heads are
         disc = cv2.circle(np.zeros_like(cells), head[:2].astype(int).tolist(), round(1.2 * head[2]), 1, cv2.FILLED) > 0

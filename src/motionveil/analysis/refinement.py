@@ -53,6 +53,7 @@ class Summary:
     contacts: dict[int, float] = field(default_factory=dict)  # whom it came out of, or vanished in, and first when
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
+    weighted_handedness: float = 0.0  # the same by size, as a sliver at the edge of the frame tells little
     belonging: int = 0  # how much more often it is a piece of somebody else than not, see `with_pieces`
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
     turns: tuple[int, ...] = ()  # pieces that lie within it; they may be a stranger in the same clothes
@@ -109,7 +110,8 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
-            summary.handedness += _handedness(each) * float(each.silhouette.sum() ** 0.5)  # slivers tell little
+            summary.handedness += (handedness := _handedness(each))
+            summary.weighted_handedness += handedness * float(each.silhouette.sum() ** 0.5)
             summary.belonging += 1 if each.is_glimpse else -1
             summary.has_landmarks |= each.keypoints is not None or each.head is not None
             if each.colours is not None:
@@ -160,6 +162,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.runs, track.contacts = sorted(track.runs + piece.runs), piece.contacts | track.contacts
         track.occluded |= piece.occluded
         track.handedness += piece.handedness
+        track.weighted_handedness += piece.weighted_handedness
         track.belonging += piece.belonging
         track.has_landmarks |= piece.has_landmarks
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
@@ -270,7 +273,7 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        each = replace(each, is_hand=summary.handedness > 0)
+        each = replace(each, is_hand=max(summary.handedness, summary.weighted_handedness) > 0)
         detections.append(replace(each, number=summary.number, is_recognised=each.is_recognised and is_recognised))
     return replace(keyframe, detections=tuple(detections))
 

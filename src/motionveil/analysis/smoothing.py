@@ -69,7 +69,7 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
 
 def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
     seconds = _REACH * tuning.keyframe_seconds
-    keyframes = turned(map(without_double_hands, plausible(keyframes)), tuning, is_live=is_live)
+    keyframes = turned(plausible(keyframes), tuning, is_live=is_live)
     if is_live:  # the other steps would take ten more seconds
         windows = with_context(keyframes, seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
@@ -77,8 +77,8 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
-    keyframes = unblinking(map(with_checked_limbs, bridged(keyframes, tuning)), tuning)
-    keyframes = with_lasting_limbs(map(without_double_hands, map(without_stray_hands, voted(keyframes))), tuning)
+    keyframes = unblinking(map(with_checked_limbs, map(without_double_hands, bridged(keyframes, tuning))), tuning)
+    keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
     keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)

@@ -11,30 +11,12 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..scene.frames import Subject
-from ..scene.keypoints import (
-    ANKLE,
-    COVERED,
-    ELBOW,
-    FINGERS,
-    HANDS,
-    HIP,
-    INDEX,
-    KNEE,
-    PINKY,
-    SHAPED,
-    SHOULDER,
-    TOE,
-    VISIBLE,
-    WRIST,
-    Head,
-    reach_of,
-    size_of_hand,
-)
+from ..scene.keypoints import Head
 from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, whole
+from ..scene.strokes import cover_limbs, stroke
 
 _HAND = 1 + BODY_PARTS.index("hand")
-_FINGERS = 0.32  # radius around fingers that were not found, in upper arms
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -60,26 +42,11 @@ def cells_of(views: Iterable[Detection], grid: tuple[int, int], parts: Collectio
 
 def cover_landmarks(covered: Mask, person: Silhouette | Detection) -> None:
     """Add to a mask (rows, columns) the head, limbs and fingers of somebody, which their silhouette may lack."""
-
-    def stroke(points: Float32Array, radius: float) -> None:
-        line = np.rint(points[:, :2]).astype(np.int32)
-        cv2.polylines(covered.view(np.uint8), [line], False, 1, int(np.clip(2 * radius + 3, 1, 9_999)))
-
     if person.head is not None:
         head = Head(*person.head.tolist())
-        stroke(head[:2] + np.outer([-0.26, 0.2], head[3:5]) * head.radius, 1.12 * head.radius)
-    for side in (0, 1) if person.keypoints is not None else ():
-        assert person.keypoints is not None
-        arm, hand = person.keypoints[np.add([SHOULDER, ELBOW, WRIST, INDEX], side)], person.keypoints[HANDS[side]]
-        if arm[2, 2] >= COVERED:
-            stroke(arm, 0.18 * reach_of(person.keypoints))
-            if hand[0, 2] < (1 + SHAPED) / 2:  # the joints end at the knuckles, and the fingers may point anywhere
-                knuckles = (arm[3] + person.keypoints[PINKY + side]) / 2
-                stroke(np.stack([knuckles + 0.6 * (knuckles - arm[2])] * 2), _FINGERS * reach_of(person.keypoints))
-        if (leg := person.keypoints[np.add([HIP, KNEE, ANKLE, TOE], side)])[1:3, 2].min() >= VISIBLE:
-            stroke(leg, 0.18 * reach_of(person.keypoints))
-        for finger in FINGERS if hand[0, 2] >= COVERED else ():
-            stroke(hand[[*finger]], 0.22 * size_of_hand(hand))
+        stroke(covered, head[:2] + np.outer([-0.26, 0.2], head[3:5]) * head.radius, 1.12 * head.radius)
+    if person.keypoints is not None:
+        cover_limbs(covered, person.keypoints)
 
 
 def protected(people: Iterable[Subject], objects: Mask, margin: float, *, is_given: bool = True) -> Mask:

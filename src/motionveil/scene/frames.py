@@ -185,10 +185,14 @@ class SceneFrame:
 
 
 def _nearest_pose(view: Detection, pose: Float32Array) -> Float32Array | None:
-    """Of all keypoints (64, 4) that somebody has had in a keyframe, those whose joints are most like others."""
+    """Of all keypoints (64, 4) that somebody has had in a keyframe, those most like others: by joints, then hands."""
     poses = (view.keypoints, view.doubted, *(() if view.discarded is None else view.discarded))
-    known = (each for each in poses if each is not None)
-    return min(known, key=lambda each: abs(with_sides_of(each, pose) - pose)[BODY].sum(), default=None)
+
+    def distances(other: Float32Array) -> tuple[float, float]:
+        errors = abs(with_sides_of(other, pose) - pose)
+        return float(errors[BODY].sum()), float(errors.sum())
+
+    return min((each for each in poses if each is not None), key=distances, default=None)
 
 
 def _morphed(first: UInt8Array, last: UInt8Array, weight: float) -> Float32Array:

@@ -1,0 +1,103 @@
+"""Limbs, hands and shapes that the networks show only for a moment, or twice."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.doubles import without_double_hands
+from motionveil.analysis.enclosure import without_enclosed
+from motionveil.analysis.fingers import without_stray_hands
+from motionveil.analysis.persistence import unblinking, with_lasting_limbs
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.frames import scene_frames
+from motionveil.scene.keypoints import BODY, HANDS, VISIBLE, WRIST
+from motionveil.scene.scene import Detection
+
+from .test_fingers import waving
+from .test_persistence import walker
+from .test_smoothing import keyframes_of, person
+from .test_verification import cover_of
+
+
+@pytest.mark.parametrize(("behind", "is_behind"), [(range(10, 11), False), (range(4, 17), True)])
+def test_a_swinging_arm_does_not_pass_behind_the_body_for_an_instant(behind: range, is_behind: bool) -> None:
+    people = [waving(30 * index, hand=0) for index in range(21)]
+    for index, each in enumerate(people):
+        assert each.keypoints is not None
+        each.keypoints[WRIST, 3] = 40 if index in behind else -20
+    (found,) = [*smoothed(keyframes_of(people), Tuning())][10].detections
+    assert (np.array(found.keypoints)[WRIST, 3] > 0) == is_behind
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_hand_goes_to_the_arm_that_fits_it(order: int) -> None:
+    owner, keypoints = replace(waving(), track=1, number=1), np.array(waving().keypoints)
+    keypoints[BODY, 0] += 9
+    people = (owner, replace(owner, track=2, number=2, keypoints=keypoints))[::order]
+    one, two = without_double_hands(replace(keyframes_of([owner])[0], detections=people)).detections[::order]
+    assert (len(one.hands), len(two.hands)) == (1, 0)
+    assert np.array_equal(np.array(two.doubted), keypoints)
+
+
+@pytest.mark.parametrize(("turn", "count"), [(1, 1), (1j, 1), (-1, 0)])
+def test_no_wrist_folds_back(turn: complex, count: int) -> None:
+    keypoints = np.array(waving(turn=turn).keypoints)
+    keypoints[HANDS[0]][9] = keypoints[HANDS[0]][18]  # the middle knuckle, a palm away
+    assert (
+        len(without_stray_hands(keyframes_of([replace(waving(), keypoints=keypoints)])[0]).detections[0].hands) == count
+    )
+
+
+@pytest.mark.parametrize("parts", [["hand"], BODY_PARTS])
+def test_a_rejected_hand_stays_covered_if_another_was_rejected_before(parts: list[str]) -> None:
+    keypoints = np.array(waving().keypoints)
+    keypoints[HANDS[0], 0] += 90
+    found = replace(waving(), keypoints=keypoints, doubted=waving().keypoints, number=1)
+    (frame,) = scene_frames(map(without_stray_hands, keyframes_of([found])))
+    x, y = keypoints[HANDS[0].start + 5, :2].astype(int)
+    assert not frame.subjects[0].views[0].hands
+    assert cover_of(frame, parts)[y, x]
+
+
+@pytest.mark.parametrize(("count", "is_drawn"), [(3, False), (8, True)])
+def test_an_arm_that_a_shot_begins_with_must_last_too(count: int, is_drawn: bool) -> None:
+    keyframes = keyframes_of([walker(wrist=index < count) for index in range(25)])
+    (found,) = next(with_lasting_limbs(keyframes, Tuning())).detections
+    assert (np.array(found.keypoints)[WRIST, 2] >= VISIBLE) == is_drawn
+    assert np.array(found.keypoints if is_drawn else found.doubted)[WRIST, 2] == 1
+
+
+def hand_at(x: float) -> Detection:
+    keypoints = np.array(waving().keypoints)
+    keypoints[HANDS[0], 0] += x
+    keypoints[BODY] = 0
+    return replace(person(), keypoints=keypoints)
+
+
+@pytest.mark.parametrize(("shift", "is_drawn"), [(5, True), (70, False)])
+def test_a_hand_without_joints_does_not_vouch_for_one_elsewhere(shift: int, is_drawn: bool) -> None:
+    keyframes = keyframes_of([hand_at(shift * (index == 10)) for index in range(21)])
+    found = [each.detections[0].hands[0][0, 2] >= VISIBLE for each in unblinking(keyframes, Tuning())]
+    assert found[9:12] == [True, is_drawn, True]
+
+
+@pytest.mark.parametrize(
+    ("shape", "seen", "is_drawn"),
+    [
+        (replace(person(), score=0.55), range(8, 14), False),
+        (replace(person(), score=0.55), range(2, 18), True),
+        (replace(person(), score=0.55), range(14), True),
+        (replace(walker(), score=0.55), range(8, 14), True),
+        (person(), range(8, 14), True),
+    ],
+    ids=["fleeting", "lasting", "from the start", "with joints", "certain"],
+)
+def test_a_fleeting_shape_is_only_covered(shape: Detection, seen: range, is_drawn: bool) -> None:
+    keyframes = keyframes_of([replace(shape, number=1)] * 21)
+    keyframes = [each if each.index in seen else replace(each, detections=()) for each in keyframes]
+    (found,) = [*without_enclosed(keyframes)][10].detections
+    assert found.is_glimpse != is_drawn
+    assert np.array_equal(found.cells, shape.cells)
