@@ -9,7 +9,7 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.doubles import without_double_hands
 from motionveil.analysis.enclosure import without_enclosed
 from motionveil.analysis.fingers import without_stray_hands
-from motionveil.analysis.persistence import unblinking, with_lasting_limbs
+from motionveil.analysis.persistence import unblinking
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import scene_frames
@@ -62,14 +62,6 @@ def test_a_rejected_hand_stays_covered_if_another_was_rejected_before(parts: lis
     assert cover_of(frame, parts)[y, x]
 
 
-@pytest.mark.parametrize(("count", "is_drawn"), [(3, False), (8, True)])
-def test_an_arm_that_a_shot_begins_with_must_last_too(count: int, is_drawn: bool) -> None:
-    keyframes = keyframes_of([walker(wrist=index < count) for index in range(25)])
-    (found,) = next(with_lasting_limbs(keyframes, Tuning())).detections
-    assert (np.array(found.keypoints)[WRIST, 2] >= VISIBLE) == is_drawn
-    assert np.array(found.keypoints if is_drawn else found.doubted)[WRIST, 2] == 1
-
-
 def hand_at(x: float) -> Detection:
     keypoints = np.array(waving().keypoints)
     keypoints[HANDS[0], 0] += x
@@ -92,8 +84,10 @@ def test_a_hand_without_joints_does_not_vouch_for_one_elsewhere(shift: int, is_d
         (replace(person(), score=0.55), range(14), True),
         (replace(walker(), score=0.55), range(8, 14), True),
         (person(), range(8, 14), True),
+        (person(), range(10, 12), False),
+        (replace(person(), cells=np.ones((150, 60), np.uint8)), range(10, 12), True),
     ],
-    ids=["fleeting", "lasting", "from the start", "with joints", "certain"],
+    ids=["fleeting", "lasting", "from the start", "with joints", "certain", "certain flash", "near"],
 )
 def test_a_fleeting_shape_is_only_covered(shape: Detection, seen: range, is_drawn: bool) -> None:
     keyframes = keyframes_of([replace(shape, number=1)] * 21)

@@ -45,7 +45,6 @@ from .landmarks import shows_legs
 from .limbs import with_limbs_in_group
 from .people import is_cut_off
 from .plausibility import (
-    corrected,
     has_face,
     has_loose_head,
     may_lose_head,
@@ -101,7 +100,6 @@ class _Weighed(NamedTuple):
 
 
 _Weigh = Callable[[_Witness, _Witness | None, Keyframe], float]  # the evidence, given the witness before
-_Lasts = Callable[[Sequence[float], int, float], bool]  # see `holds`
 _Decide = Callable[[Sequence[_Witness], int, float], Detection]  # given a track, and see `holds`
 
 
@@ -340,7 +338,7 @@ def _lasting_radius(track: Sequence[_Witness], index: int) -> float:
     return float(np.sort(np.interp(now + np.linspace(-reach, reach, 25), times, radii))[6:-6].mean())
 
 
-def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float, lasts: _Lasts = holds) -> Detection:
+def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     """Limbs that are found only now and then are covered, but not drawn. Those that are missed for a moment stay."""
     if (person := track[index].person).keypoints is None:
         return person
@@ -358,7 +356,7 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float, last
     evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
     for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
         seen = keypoints[joint, 2]
-        keypoints[joint, 2] = max(seen, CLEAR) if lasts(each.tolist(), index, cost) else min(seen, FAINT)
+        keypoints[joint, 2] = max(seen, CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
     return replace(person, keypoints=keypoints)
 
 
@@ -394,11 +392,10 @@ def _with_final_limbs(track: Sequence[_Witness], index: int, cost: float) -> Det
     """Like `_with_lasting_limbs`, and without the fingers of arms that do not last. They would bring these back."""
     if not (person := track[index].person).has_joints:
         return person
-    covered, drawn = (np.array(_with_lasting_limbs(track, index, cost, each).keypoints) for each in (holds, _lasts))
-    for keypoints, (side, hand) in product((covered, drawn), enumerate(HANDS)):
-        if keypoints[WRIST + side, 2] < VISIBLE:
-            keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
-    return corrected(person.drawn_with(covered), drawn, track[index].grid)
+    keypoints = np.array(_with_lasting_limbs(track, index, cost).keypoints)
+    for hand in (each for side, each in enumerate(HANDS) if keypoints[WRIST + side, 2] < VISIBLE):
+        keypoints[hand, 2] = keypoints[hand, 2].clip(max=FAINT)
+    return person.drawn_with(keypoints)
 
 
 def _with_bridged_arms(person: Detection, track: Sequence[_Witness], index: int, cost: float) -> Detection:
