@@ -42,6 +42,13 @@ def test_a_hand_goes_to_the_arm_that_fits_it(order: int) -> None:
     assert np.array_equal(np.array(two.doubted), keypoints)
 
 
+def test_somebody_keeps_both_of_their_clasped_hands() -> None:
+    keypoints = np.array(waving().keypoints)
+    keypoints[HANDS[1]] = keypoints[HANDS[0]]
+    (found,) = without_double_hands(keyframes_of([replace(waving(), keypoints=keypoints, number=1)])[0]).detections
+    assert len(found.hands) == 2
+
+
 @pytest.mark.parametrize(("turn", "count"), [(1, 1), (1j, 1), (-1, 0)])
 def test_no_wrist_folds_back(turn: complex, count: int) -> None:
     keypoints = np.array(waving(turn=turn).keypoints)

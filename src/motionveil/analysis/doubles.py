@@ -14,15 +14,16 @@ from .plausibility import corrected
 
 
 def without_double_hands(keyframe: Keyframe) -> Keyframe:
-    """Of the arms that end in one hand, the one whose joints fit it best keeps it. It stays covered for all."""
+    """Of the people who share a hand, the one whose joints fit it best keeps it. It stays covered for all."""
     points = {each: np.array(each.keypoints) for each in keyframe.detections if each.number and each.has_joints}
     arms = [(each, side) for each in points for side in (0, 1) if points[each][HANDS[side].start, 2] >= VISIBLE]
-    taken = list[Float32Array]()
+    taken = list[tuple[Detection, Float32Array]]()
     for person, side in sorted(arms, key=lambda each: _misfit(*each)):
-        if any(is_same_hand(points[person][HANDS[side]], each) for each in taken):
-            points[person][HANDS[side]] = 0
+        hand = points[person][HANDS[side]]
+        if any(is_same_hand(hand, other) for owner, other in taken if owner is not person):  # their own may be clasped
+            hand[:] = 0
         else:
-            taken.append(points[person][HANDS[side]])
+            taken.append((person, hand))
     people = (corrected(each, points[each], keyframe.grid) if each in points else each for each in keyframe.detections)
     return replace(keyframe, detections=tuple(people))
 

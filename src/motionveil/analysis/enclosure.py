@@ -53,8 +53,8 @@ def _is_fleeting(key: int, now: _Measured, near: Sequence[_Measured]) -> bool:
     seen = [one for each in run for one in each.keyframe.detections if one.track == key]
     is_cut = any(each.keyframe.flows is None for each in (run[0], near[index + after]))
     is_certain = seen[0].is_hand or np.mean([each.score for each in seen]) >= CERTAIN
-    is_near = any(2 * each.silhouette.any(1).sum() > now.keyframe.grid[0] for each in seen)  # these do rush past
-    least = _FLEETING if not is_certain else 0 if is_near else INSTANT / 2
+    is_near = any(each.score >= CERTAIN and 2 * each.silhouette.any(1).sum() > now.keyframe.grid[0] for each in seen)
+    least = 0 if is_near else INSTANT / 2 if is_certain else _FLEETING  # people do rush past the lens
     return not is_cut and run[-1].time - run[0].time < least
 
 
