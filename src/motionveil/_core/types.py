@@ -77,6 +77,7 @@ class Silhouette(NamedTuple):
         head: See `Detection`.
         vagueness: See `Detection`.
         has_arms: False if their real arms stay visible.
+        poles: See `Detection`.
     """
 
     number: int
@@ -88,6 +89,7 @@ class Silhouette(NamedTuple):
     head: Float32Array | None = None
     vagueness: float = 0.0
     has_arms: bool = True
+    poles: Float32Array | None = None
 
 
 @dataclass(frozen=True, eq=False, repr=False)

@@ -32,6 +32,7 @@ _GAIN = 1.6  # certainty at the end of a long run of sightings; from 1, a hand h
 _ASTRAY = 0.4  # upper arms between a hand and a wrist, from which they do not move together
 _HUGE = 0.6  # longest palm, in upper arms, of somebody who is too far away for perspective to enlarge it
 _FLAT, _FOLDED = 0.6, -0.5  # upper arms from which a forearm shows its direction; least cosine of its hand with that
+_MOVED = 0.2  # palms from which a finger has left its cover
 _STRAY = 0.35, 0.65  # upper arms from which a hand is not drawn: if nearer to the elbow, and in any case
 
 
@@ -82,6 +83,19 @@ def without_unfitting_hands(person: Detection, found: Detection) -> Detection:
         ):
             keypoints[hand] = 0
     return person.drawn_with(keypoints)
+
+
+def with_found_hands(person: Detection, found: Detection) -> Detection:
+    """Fingers that were found at a wrist stay covered, whichever step has since moved or dropped them."""
+    if found.keypoints is None or not found.has_joints:
+        return person
+    keypoints, kept = found.keypoints, [each for each in person.hands if each[0, 2] >= SHAPED]
+    for side, hand in enumerate(keypoints[each] for each in HANDS):
+        is_at_wrist = np.hypot(*(hand[0] - keypoints[WRIST + side])[:2]) < _STRAY[1] * reach_of(keypoints)
+        is_kept = any(abs(each - hand)[:, :2].max() < _MOVED * size_of_hand(hand) for each in kept)
+        if hand.any() and is_at_wrist and not is_kept:
+            return person.discarding(keypoints)
+    return person
 
 
 def with_lasting_fingers(person: Detection, track: Sequence[Sighted]) -> Detection:

@@ -32,11 +32,12 @@ from .bodies import GROWTH
 from .context import with_context
 from .doubles import without_double_hands
 from .enclosure import without_enclosed
-from .fingers import with_lasting_fingers, without_stray_hands, without_unfitting_hands
+from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .limbs import with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
+from .poles import with_poles
 from .sightings import sightings, with_steady_depths
 from .spikes import SPIKE_SECONDS, without_spikes
 from .tuning import CERTAIN, INSTANT, Tuning
@@ -64,7 +65,7 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
         pairs = zip(keyframe.detections, original.detections, strict=True)
         # Guesses get their parts back, so that a head stays covered when only heads are hidden.
         people = (united(old, new) if old.is_glimpse and not new.silhouette.any() else new for new, old in pairs)
-        yield replace(keyframe, detections=tuple(people))
+        yield replace(keyframe, detections=tuple(map(with_found_hands, people, original.detections)))
 
 
 def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
@@ -82,7 +83,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
-    return without_enclosed(keyframes)
+    return with_poles(without_enclosed(keyframes))
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

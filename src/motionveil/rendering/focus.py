@@ -15,7 +15,7 @@ from ..scene.keypoints import BODY, VISIBLE, Head
 from ..scene.motion import flow_at, warped
 from ..scene.scene import intersection
 from .forearms import is_lone_hand, shows_fingers
-from .layers import Layer, Stroke, Window, blurred, direction, lay, shaded
+from .layers import Layer, Stroke, Window, behind_poles, blurred, direction, lay, shaded
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
@@ -90,8 +90,9 @@ class Focus:
         for figure in _set_apart(figures):
             number = figure.person.number
             before = warped(last[number], flow) if number in last and flow is not None else None
-            if (haze := _draw(picture, figure, room, before, seconds)) is not None:
-                self._hazes[number] = haze
+            with behind_poles(picture, figure.person):
+                if (haze := _draw(picture, figure, room, before, seconds)) is not None:
+                    self._hazes[number] = haze
 
 
 def _settled(figure: Figure, last: Figure | None, flow: Float32Array | None, seconds: float) -> Figure:

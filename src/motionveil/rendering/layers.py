@@ -6,13 +6,14 @@ Points are complex numbers x + iy, in cells.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from .._core.types import Float32Array, UInt8Array
-from ..imaging import Map
+from .._core.types import Float32Array, Silhouette, UInt8Array
+from ..imaging import Map, box_of
 
 LIGHT = (-0.42, -0.58, 0.70)
 """The direction from which the light comes; z is towards the camera."""
@@ -129,6 +130,21 @@ def behind(layer: Layer, front: Layer, share: float) -> Layer:
     shape = layer.window.view(front.pixels[..., 3], front.window)
     fading = np.interp(shape, (128, 200), (1, 1 - share)).astype(np.float32)
     return layer._replace(fading=fading if layer.fading is None else fading * layer.fading)
+
+
+@contextmanager
+def behind_poles(canvas: UInt8Array, person: Silhouette) -> Iterator[None]:
+    """What is drawn into a picture (H, W, 3) meanwhile goes behind the poles in front of somebody."""
+    if person.poles is None:
+        yield
+        return
+    scale, mask = len(canvas) / person.grid[0], np.zeros(canvas.shape[:2], np.uint8)
+    for corners in person.poles:
+        Window((0.5 + 0.5j) * (1 / scale - 1), scale, canvas.shape[:2]).fill(mask, corners @ (1, 1j), 255)
+    poles, shares = canvas[box := box_of(mask)].copy(), mask[box] / np.float32(255)
+    yield
+    if poles.size:
+        cv2.blendLinear(poles, canvas[box], shares, 1 - shares, canvas[box])
 
 
 def with_shadows(layers: Sequence[Layer], distance: float) -> Iterator[Layer]:

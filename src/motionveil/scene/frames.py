@@ -107,7 +107,8 @@ class Subject:
         vagueness = float(np.average([view.vagueness for view in self.views], weights=self.weights))
         number = 0 if self.views[0].is_glimpse else self.views[0].number
         has_arms = _ARM in parts or self.views[0].is_hand
-        return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness, has_arms)
+        poles = next((view.poles for view in self.views if view.poles is not None), None)
+        return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness, has_arms, poles)
 
     def _marked(self, box: Box, parts: Collection[int]) -> UInt8Array:
         """The cells in a box at which landmarks show the head, a hand or a leg. Masks often lack their names."""

@@ -62,6 +62,7 @@ class Detection:
         turn: (3,) float32, which way DINOv2 sees the head facing; the shorter, the less certain. See `Head`.
         discarded: (n, 64, 4) float32, further keypoints that were given up. Their limbs lie in the fringe, which has no
             parts, so these say what to cover if only hands, arms or legs are hidden.
+        poles: (n, 4, 2) float32, the corners of poles that they pass behind. Their figure is not drawn there.
     """
 
     left: int
@@ -82,6 +83,7 @@ class Detection:
     doubted: Float32Array | None = field(default=None, repr=False)
     turn: Float32Array | None = field(default=None, repr=False)
     discarded: Float32Array | None = field(default=None, repr=False)
+    poles: Float32Array | None = field(default=None, repr=False)
 
     @property
     def box(self) -> Box:
