@@ -22,6 +22,7 @@ _SIDE = 720  # the largest short side of a plate, in pixels
 _FULL = 0.95, 0.99  # covered shares of a frame between which the rest ceases to tell anything about the background
 _GREY = 115.0  # of frames that are covered completely
 _SAME, _OTHER = 14.0, 30.0  # differences around the cover up to which a plate is trusted, and from which it is not
+_SHADE = 0.6  # least share of the light on a place that a shadow leaves
 _STILL = 0.012  # largest motion of the background per frame, relative to the short side
 _CHANGED, _SQUARE = 25, 4  # difference from which a square of so many pixels shows something else
 _MEMORY, _TRUSTED = 25, 5  # in frames: the largest lead of a plate over other views, and its lead at first
@@ -286,32 +287,39 @@ def _boxes(mask: UInt8Array, tile: int) -> Iterator[tuple[slice, slice]]:
 
 
 def _trust(now: UInt8Array, plate: UInt8Array) -> tuple[Float32Array, Float32Array]:
-    """How well a plate (h, w, 4) fits that of this frame, (h, w) from 0 to 1, and what to add to its colours."""
-    is_hidden, known = imaging.dilate(now[..., 3] < 255, 1), ~imaging.dilate(plate[..., 3] < 254, 1)
-    difference = _colours(now) - _colours(plate)
-    rim, largest = imaging.dilate(is_hidden, 2) & ~is_hidden & known, reduce(cv2.max, cv2.split(np.abs(difference)))
-    around = imaging.resize_map(inpainted(cv2.merge([difference, largest])[::2, ::2], rim[::2, ::2], _OTHER), now.shape)
+    """How well a plate (h, w, 4) fits that of this frame, (h, w) from 0 to 1, and what to add to its colours.
+
+    A shadow, or another exposure, changes the light on a place and leaves its pattern. So it costs no trust.
+    """
+    is_hidden, known = now[..., 3] < 255, plate[..., 3] >= 254
+    rim = (imaging.dilate(is_hidden, 4) & ~is_hidden & known).view(np.uint8)
+    sums = [cv2.pyrDown(cv2.copyTo(each, rim).astype(np.float32)) for each in (now, plate)]
+    shares = sums[0][..., 3] / 255
+    new, old = (each[..., :3] / (shares[..., None] + 1e-6) for each in sums)
+    lights = [imaging.smooth(cv2.cvtColor(each, cv2.COLOR_RGBA2GRAY), 1.0) + 0.01 for each in sums]
+    lit = old * (lights[0] / lights[1]).clip(_SHADE, 1 / _SHADE)[..., None]
+    offset, error = lit - old + (new - lit).clip(-_SAME, _SAME), reduce(cv2.max, cv2.split(abs(new - lit)))
+    around = imaging.resize_map(inpainted(cv2.merge([offset, error]), shares, _OTHER), now.shape)
     trust = ((_OTHER - around[..., 3]) / (_OTHER - _SAME)).clip(0, 1) * known
-    return np.minimum(trust, imaging.smooth(trust, 1.0)), around[..., :3].clip(-_SAME, _SAME)
+    return np.minimum(trust, imaging.smooth(trust, 1.5)), np.ascontiguousarray(around[..., :3])
 
 
 def _filling(image: UInt8Array, covered: UInt8Array, plate: UInt8Array, step: int) -> UInt8Array:
-    """See `fill`. Trust is computed for squares of `step` pixels, and inpainting for squares half as wide."""
-    coarse, fine = ([max(1, each // side) for each in covered.shape] for side in (step, step // 2))
+    """See `fill`. Trust and inpainting are computed for squares of half a `step` in pixels."""
+    fine = tuple(max(1, each // (step // 2)) for each in covered.shape)
     # Hidden pixels are erased first, as resampling would mix traces of them into their neighbours.
     visible = cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), 1 - covered)
-    now, then = (imaging.resize_image(each, tuple(fine)) for each in (visible, plate))
-    fit = _trust(*(imaging.resize_image(each, tuple(coarse)) for each in (now, then)))
-    trust, offset = (imaging.resize_map(each, now.shape) for each in fit)
-    is_hidden, shares = now[..., 3] < 255, cv2.merge([trust] * 3)
+    now, then = (imaging.resize_image(each, fine) for each in (visible, plate))
+    trust, offset = _trust(now, then)
+    is_hidden = now[..., 3] < 255
     values = cv2.copyTo(_colours(then) + offset, is_hidden.view(np.uint8), _colours(now))
     smooth = inpainted_along_edges(values, np.maximum(trust, ~is_hidden), _GREY)
-    # The plate adds its detail to the smooth fill as far as it is trusted.
-    rest = imaging.resize_image(cv2.convertScaleAbs(np.maximum(smooth - shares * (smooth - offset), 0)), image.shape)
+    rest = imaging.resize_image(cv2.convertScaleAbs(smooth.clip(0)), image.shape)
     if not trust[is_hidden].any():
         return rest
-    weights = imaging.resize_image(cv2.convertScaleAbs(shares, alpha=255), image.shape)
-    return np.asarray(cv2.add(rest, cv2.multiply(cv2.cvtColor(plate, cv2.COLOR_RGBA2RGB), weights, scale=1 / 255)))
+    lit = cv2.add(cv2.cvtColor(plate, cv2.COLOR_RGBA2RGB), imaging.resize_map(offset, image.shape), dtype=cv2.CV_8U)
+    shares = imaging.resize_map(trust, image.shape) * (cv2.extractChannel(plate, 3) == 255)
+    return np.asarray(cv2.blendLinear(lit, rest, shares, 1 - shares))
 
 
 def _colours(plate: UInt8Array) -> Float32Array:

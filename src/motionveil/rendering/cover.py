@@ -80,6 +80,12 @@ def _dilated(mask: Mask, radius: float) -> Mask:
     return mask
 
 
+def close_slivers(covered: Mask, width: float) -> None:
+    """Add to a mask (rows, columns) its gaps up to this width in cells. They blink, and often show somebody."""
+    if width >= 2 and (inside := covered[imaging.box_of(covered, int(width) + 2)]).size:
+        inside |= ~imaging.dilate(~imaging.dilate(inside, width / 2), width / 2)
+
+
 def feather(kept: Float32Array, sigma: float) -> None:
     """Round and soften the outline of what is visible (H, W), in place and only inwards. sigma: in pixels."""
     if (inside := kept[imaging.box_of(kept > 0, int(3 * sigma) + 1)]).size:

@@ -22,13 +22,14 @@ from ..scene.scene import AREA, FRINGE, HEAD, MANUAL, OBJECT, PERSON, SIGNS, Det
 from ..scene.storage import Scene
 from .areas import Shape
 from .background import future_plates
-from .cover import at_full_size, cells_of, cover_landmarks, feather, protected
+from .cover import at_full_size, cells_of, close_slivers, cover_landmarks, feather, protected
 from .mask_video import MaskVideo
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
 """Yields the keyframes of clips, and keeps the people in them up to date; see `Analyser.live`."""
 
 _FEATHER = 1.0  # cells of blur at the outline of a held thing, whose steps would make it look cut out
+_SLIVER = 8  # cells; in a narrower gap, the clean plate sees nothing that it could match
 _ALL = range(1, FRINGE + 1)
 _PARTS = np.array([0, Part.HAIR, *[Part.FACE] * 4, Part.HAND, Part.ARM, Part.TORSO, Part.LEG, Part.FACE], np.uint8)
 _TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by which a frame may come after a pick
@@ -270,6 +271,8 @@ class Selection:
             covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in possible), grid, parts, margin)
         for each in possible:
             cover_landmarks(covered, each)
+        if len(parts) == len(BODY_PARTS):
+            close_slivers(covered, min(2 * margin, _SLIVER))
         for each in silhouettes:
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
         for label, cells in self._things(hidden, grid):

@@ -28,4 +28,4 @@ def voted(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
             person = with_calm_limbs(person, voters, grid) if person.has_joints else person
             person = with_borrowed_hand(person, voters, grid) if is_drawn(person) else person
             people.append(with_calm_head(person, voters, grid) if is_drawn(person) else person)
-        yield replace(keyframe, detections=tuple(people), unexplained=None)
+        yield replace(keyframe, detections=tuple(people))
