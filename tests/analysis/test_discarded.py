@@ -7,12 +7,16 @@ import numpy as np
 import pytest
 
 from motionveil import Clip, Where
+from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.plausibility import corrected
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
 from motionveil.rendering.selection import Selection
+from motionveil.scene.keypoints import HANDS
 from motionveil.scene.scene import Detection
 from motionveil.scene.storage import decoded, encoded
 
-from .test_limbs import GRID, LEFT_ARM, LEFT_LEG, body, keyframe_of
+from .test_limbs import GRID, LEFT_ARM, LEFT_LEG, TORSO, body, keyframe_of
 
 
 def cover_of(person: Detection, part: str) -> np.ndarray:
@@ -35,3 +39,21 @@ def test_every_place_of_a_limb_stays_covered(part: str, limb: list[int]) -> None
     assert cover_of(person, part)[:, rows, columns].all()
     assert not cover_of(replace(person, discarded=None), part)[:, rows[1:3], columns[1:3]].any()
     assert not cover_of(person, "hair")[:, rows, columns].any()
+
+
+@pytest.mark.parametrize(("offset", "is_covered"), [(0, True), (50, False)], ids=["at its wrist", "astray"])
+def test_fingers_that_are_found_only_once_stay_covered(offset: int, is_covered: bool) -> None:
+    keypoints = np.array((person := body(LEFT_ARM)).keypoints)
+    keypoints[HANDS[0]] = np.linspace((240 + offset, 160, 1, 0), (290 + offset, 160, 1, 0), 21)
+    people, still = [*[person] * 4, replace(person, keypoints=keypoints), *[person] * 4], np.zeros((1, 9, 9, 2), "f4")
+    keyframes = (replace(keyframe_of(each), index=n, times=(n / 5,), flows=still) for n, each in enumerate(people))
+    (result,) = [*smoothed(keyframes, Tuning())][4].detections
+    assert not result.hands
+    assert cover_of(result, "hand")[0, 160, 288 + offset] == is_covered
+
+
+def test_a_sliver_between_two_covers_is_closed_and_a_wider_gap_is_not() -> None:
+    people = (Detection(left, 50, np.full((99, 20), TORSO, np.uint8), 0.9) for left in (50, 85, 130))
+    selection = Selection(Where(), live=lambda *_: iter([keyframe_of(*people)]), labels=BODY_PARTS, margin=0.015)
+    row = next(selection.stream([Clip(np.zeros((1, *GRID, 3), np.uint8), 0, (Fraction(0),))]))[0, 100]
+    assert np.flatnonzero(np.diff(row)).tolist() == [44, 109, 124, 154]

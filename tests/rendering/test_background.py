@@ -151,3 +151,25 @@ def test_a_view_is_forgotten_once_the_camera_has_moved_far_without_being_measure
 
 def test_captions_do_not_halt_a_pan() -> None:
     assert pan(13, 5, has_captions=True).min() > 150
+
+
+def carpet() -> tuple[UInt8Array, np.ndarray]:
+    """A plate with stripes, and the hidden cells in its middle."""
+    plate, hidden = np.full((360, 360, 4), (160, 160, 160, 255), np.uint8), np.zeros((360, 360), bool)
+    plate[np.arange(360) % 2 == 0, :, :3], hidden[100:260, 100:260] = 200, True
+    return plate, hidden
+
+
+def test_a_pattern_goes_on_under_a_shadow() -> None:
+    plate, hidden = carpet()
+    image = cv2.convertScaleAbs(plate[..., :3], alpha=0.7)
+    assert cv2.absdiff(fill(image * ~hidden[..., None], hidden, plate), image).max() <= 8
+
+
+def test_a_plate_is_used_up_to_its_edge_which_leaves_no_dark_line() -> None:
+    plate, hidden = carpet()
+    image = plate[..., :3].copy()
+    plate[120:240, 120:240] = 0
+    filled = fill(image * ~hidden[..., None], hidden, plate)
+    assert np.ptp(filled[170:190, 117]) > 25
+    assert filled.min() >= 155

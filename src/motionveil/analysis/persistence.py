@@ -14,7 +14,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from .._core.types import BODY_PARTS, Float32Array
+from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -26,6 +26,7 @@ from ..scene.keypoints import (
     KEYPOINTS,
     KNEE,
     SHOULDER,
+    UPPER_ARM,
     VISIBLE,
     WRIST,
     Head,
@@ -67,7 +68,7 @@ _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is
 _LEAP = 0.75  # the same for its place, in its radii
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
-_CLOSE_UP = 0.2  # length of an upper arm, relative to the height of the frame, from which its hand should be found
+_CLOSE_UP = 0.15  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
 _NECK = 2.3  # usual distance from the centre of a head to between the shoulders, at most, in its radii
 _STAYING = 0.8  # largest move of somebody who stays, relative to the root of their area
@@ -349,15 +350,26 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
     evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
     evidence[:, 2:4] = np.maximum(evidence[:, 2:4], evidence[:, 4:])  # a knee behind the other still leads to its foot
-    # In a close-up, a forearm that enters from below the frame is a guess, unless its hand is found.
-    rows, reach = track[index].grid[0], reach_of(keypoints)
-    is_close_up = reach > _CLOSE_UP * rows and keypoints[HIP : HIP + 2, 1].min() > rows
-    is_beyond = is_close_up & (points[:, ELBOW : ELBOW + 2, 1] > rows - _EDGE * reach)
+    is_beyond = _enters_from_below(points, person, track[index].grid[0])
     evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
     for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
         seen = keypoints[joint, 2]
         keypoints[joint, 2] = max(seen, CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)
     return replace(person, keypoints=keypoints)
+
+
+def _enters_from_below(points: Float32Array, person: Detection, rows: int) -> Mask:
+    """(n, 2), the forearms of a track (n, 64, 4) that enter a close-up from below. Without hands, they are guesses.
+
+    The pose network shrinks a body to fit it into the frame, so the head tells its least size.
+    """
+    found = reach_of(own := np.array(person.keypoints))
+    reach = max(found, 0 if person.head is None else UPPER_ARM * Head(*person.head).radius)
+    hips, elbows = (
+        each[..., :ELBOW, 1] + reach / found * (each[..., joint : joint + 2, 1] - each[..., :ELBOW, 1])
+        for each, joint in ((own, HIP), (points, ELBOW))
+    )
+    return np.asarray((reach > _CLOSE_UP * rows and hips.min() > rows) & (elbows > rows - _EDGE * reach))
 
 
 def _lasts(evidence: Sequence[float], index: int, cost: float) -> bool:

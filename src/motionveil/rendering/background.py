@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial, reduce
 from itertools import islice, takewhile
@@ -13,11 +13,12 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
-from ..scene.scene import FRINGE, Keyframe, union
+from ..scene.scene import FRINGE, Detection, Keyframe, union
 from .camera import View, largest_shift, rescaled
-from .cover import cells_of, cover_landmarks
+from .cover import cells_of, close_slivers, cover_landmarks
 from .inpainting import inpainted, inpainted_along_edges
 
+_ALL = range(1, FRINGE + 1)
 _SIDE = 720  # the largest short side of a plate, in pixels
 _FULL = 0.95, 0.99  # covered shares of a frame between which the rest ceases to tell anything about the background
 _GREY = 115.0  # of frames that are covered completely
@@ -104,27 +105,30 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             matrix = matrix @ _matrix(motion, keyframe.grid)
             if time - last < _STEP:
                 continue
-        room = 2.5 * margin * min(keyframe.grid) + 3
-        in_shot = takewhile(lambda each: each.flows is not None, following)
-        soon = (each for other in in_shot for each in other.detections)
-        hidden = cells_of(keyframe.detections, keyframe.grid, range(1, FRINGE + 1), room)
-        bodies = cells_of(soon, keyframe.grid, range(1, FRINGE))
-        for each in keyframe.detections:  # a limb can reach far beyond its silhouette
-            cover_landmarks(bodies, each)
-            cover_landmarks(bodies, replace(each, keypoints=each.doubted))
-        hidden |= imaging.dilate(bodies, _RIM)
-        image = canvas_of(frame)
-        if following and following[0].flows is not None:  # what passes by is no background
-            flow = following[0].flows[0]
-            hidden |= _moving(flow, _camera_flow(flow, hidden), keyframe.grid)
+        view = _background(canvas_of(frame), keyframe, following, margin)
         if plate is None or keyframe.flows is None:
-            plate = _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
-            start, last, matrix, is_open = time, time, np.eye(3, dtype=np.float32), True
+            plate, start, last, matrix, is_open = view, time, time, np.eye(3, dtype=np.float32), True
         else:
-            matrix = _add_view(plate, _seen(image, hidden, np.zeros_like(plate)), matrix, keyframe.grid)
+            matrix = _add_view(plate, view, matrix, keyframe.grid)
             last = time if plate[::4, ::4, 3].min() < 255 else np.inf  # a complete plate is yielded at once
     if is_open and plate is not None:
         yield plate
+
+
+def _background(image: UInt8Array, keyframe: Keyframe, following: Sequence[Keyframe], margin: float) -> UInt8Array:
+    """The plate (H, W, 4) of what is surely background in the image of a keyframe."""
+    grid, soon = keyframe.grid, [*takewhile(lambda each: each.flows is not None, following)]
+    limbs, room = np.zeros(grid, bool), margin * min(grid)
+    for each in keyframe.detections:  # they can reach far beyond a silhouette
+        for pose in (None, *each.poses):
+            cover_landmarks(limbs, replace(each, keypoints=pose))
+    hidden = cells_of([*keyframe.detections, Detection(0, 0, limbs * np.uint8(FRINGE), 0)], grid, _ALL, room)
+    hidden |= cells_of((each for other in soon for each in other.detections), grid, _ALL[:-1])
+    close_slivers(hidden, room)
+    hidden = imaging.dilate(hidden, _RIM)
+    if soon and (flows := soon[0].flows) is not None:  # what passes by is no background
+        hidden |= _moving(flows[0], _camera_flow(flows[0], hidden), grid)
+    return _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
 
 
 def _add_view(plate: UInt8Array, later: UInt8Array, guess: Float32Array, grid: tuple[int, int]) -> Float32Array:

@@ -17,6 +17,7 @@ from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, w
 from ..scene.strokes import cover_limbs, stroke
 
 _HAND = 1 + BODY_PARTS.index("hand")
+_SLIVER = 8  # cells; in a narrower gap, the clean plate sees nothing that it could match
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
 
@@ -80,10 +81,10 @@ def _dilated(mask: Mask, radius: float) -> Mask:
     return mask
 
 
-def close_slivers(covered: Mask, width: float) -> None:
-    """Add to a mask (rows, columns) its gaps up to this width in cells. They blink, and often show somebody."""
-    if width >= 2 and (inside := covered[imaging.box_of(covered, int(width) + 2)]).size:
-        inside |= ~imaging.dilate(~imaging.dilate(inside, width / 2), width / 2)
+def close_slivers(covered: Mask, margin: float) -> None:
+    """Add to a mask (rows, columns) with a margin in cells its narrow gaps. They blink, and can show somebody."""
+    if (radius := min(margin, _SLIVER / 2)) >= 1 and (inside := covered[imaging.box_of(covered, _SLIVER + 2)]).size:
+        inside |= ~imaging.dilate(~imaging.dilate(inside, radius), radius)
 
 
 def feather(kept: Float32Array, sigma: float) -> None:

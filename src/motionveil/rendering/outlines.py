@@ -9,7 +9,7 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import components, dilate, distance_transform
-from ..scene.keypoints import Head
+from ..scene.keypoints import UPPER_ARM, Head
 from ..scene.motion import grown
 from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
 from .layers import Stroke, Window, blurred, direction
@@ -19,7 +19,7 @@ _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
 # Lengths are in radii of a head. Limits come in pairs, so that nothing appears at once.
 _DEPTHS = 3.4, 7.0, 14.0  # of the chest, the hips and the ankles of somebody who stands, below the centre of their head
 _SLIMMEST, _WIDEST = (1.7, 1.5, 0.9), (2.6, 2.6, 7.0)  # half their width there
-_REACH, _ROUNDING = 2.6, 0.4  # the length of an upper arm, and the blur of an outline without joints
+_ROUNDING = 0.4  # the blur of an outline without joints
 _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
 _TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the middle of a body from which it must have one
 _HIDDEN = 0.35, 0.55  # see `_hidden_below`: between these, a body comes to go on behind others
@@ -149,7 +149,7 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     spine = [centre + radius * each * direction(down + 1j) for each in _DEPTHS]
     envelope = window.paint(limbs.copy(), [Stroke(spine, [radius * (each + slack) for each in _WIDEST])])
     rest, area = (shape > 127) & (envelope < 128), cv2.countNonZero(shape)
-    loose = missed_limbs(shape, rest, envelope, _REACH * radius * window.scale, area)
+    loose = missed_limbs(shape, rest, envelope, UPPER_ARM * radius * window.scale, area)
     # A head that is too large would melt arms and legs.
     sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * area**0.5)
     return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))

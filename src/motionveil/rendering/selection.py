@@ -29,7 +29,6 @@ LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
 """Yields the keyframes of clips, and keeps the people in them up to date; see `Analyser.live`."""
 
 _FEATHER = 1.0  # cells of blur at the outline of a held thing, whose steps would make it look cut out
-_SLIVER = 8  # cells; in a narrower gap, the clean plate sees nothing that it could match
 _ALL = range(1, FRINGE + 1)
 _PARTS = np.array([0, Part.HAIR, *[Part.FACE] * 4, Part.HAND, Part.ARM, Part.TORSO, Part.LEG, Part.FACE], np.uint8)
 _TOLERANCE, _LATE = 1e-4, 0.5  # seconds by which two times may differ, and by which a frame may come after a pick
@@ -272,7 +271,7 @@ class Selection:
         for each in possible:
             cover_landmarks(covered, each)
         if len(parts) == len(BODY_PARTS):
-            close_slivers(covered, min(2 * margin, _SLIVER))
+            close_slivers(covered, margin)
         for each in silhouettes:
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
         for label, cells in self._things(hidden, grid):

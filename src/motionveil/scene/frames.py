@@ -187,13 +187,12 @@ class SceneFrame:
 
 def _nearest_pose(view: Detection, pose: Float32Array) -> Float32Array | None:
     """Of all keypoints (64, 4) that somebody has had in a keyframe, those most like others: by joints, then hands."""
-    poses = (view.keypoints, view.doubted, *(() if view.discarded is None else view.discarded))
 
     def distances(other: Float32Array) -> tuple[float, float]:
         errors = abs(with_sides_of(other, pose) - pose)
         return float(errors[BODY].sum()), float(errors.sum())
 
-    return min((each for each in poses if each is not None), key=distances, default=None)
+    return min(view.poses, key=distances, default=None)
 
 
 def _morphed(first: UInt8Array, last: UInt8Array, weight: float) -> Float32Array:

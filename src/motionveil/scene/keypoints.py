@@ -22,6 +22,8 @@ LIMBS = tuple([*range(start + side, stop, 2)] for start, stop in ((ELBOW, HIP), 
 """The joints of each arm from its elbow on, and of each leg from its knee on."""
 FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15, 16), (0, 17, 18, 19, 20))
 """Chains of the landmarks of a hand, from its base to each fingertip."""
+UPPER_ARM = 2.6
+"""Its usual length, in radii of a head."""
 VISIBLE = 0.5
 """The confidence from which a keypoint counts as seen."""
 CLEAR = 0.7

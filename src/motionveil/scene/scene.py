@@ -113,6 +113,12 @@ class Detection:
         """The keypoints (21, 4) of each hand that is known."""
         return [] if self.keypoints is None else [self.keypoints[each] for each in HANDS if self.keypoints[each].any()]
 
+    @property
+    def poses(self) -> list[Float32Array]:
+        """All keypoints (64, 4) that are covered: their own, the doubted and the discarded ones."""
+        known = (self.keypoints, self.doubted, *(() if self.discarded is None else self.discarded))
+        return [each for each in known if each is not None]
+
     def within(self, box: Box) -> UInt8Array:
         """Its cells inside any box; 0 where it has none."""
         cells = np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
