@@ -62,6 +62,13 @@ def test_nothing_else_cuts_a_figure(unchanged: np.ndarray, step: int) -> None:
     assert all(each.detections[0].poles is None for each in walk(unchanged, step))
 
 
+def test_the_middle_of_a_plain_coat_is_no_pole() -> None:
+    people = [Detection(left, 20, np.ones((100, 55), np.uint8), 0.9, track=1, number=1) for left in range(60, 110, 5)]
+    changes = np.diff([union([each], GRID) for each in (people[0], *people)], axis=0)
+    keyframes = (Keyframe(n, (n / 8,), None, changes[n], (each,)) for n, each in enumerate(people))
+    assert all(each.detections[0].poles is None for each in with_poles(keyframes))
+
+
 def test_the_pole_in_front_of_a_figure_comes_from_the_clean_plate() -> None:
     keyframes = walk(pole_of(), 4)[:21]
     frames = np.full((len(keyframes), *GRID, 3), 60, np.uint8)

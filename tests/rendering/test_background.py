@@ -6,9 +6,10 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil._core.types import UInt8Array
+from motionveil._core.types import BODY_PARTS, UInt8Array
 from motionveil.rendering.background import CleanPlate, fill, future_plates
 from motionveil.rendering.camera import View
+from motionveil.rendering.selection import Selection, Where
 from motionveil.scene.keypoints import BODY, ELBOW, HIP, KEYPOINTS, WRIST
 from motionveil.scene.scene import Detection, Keyframe
 
@@ -151,6 +152,18 @@ def test_a_view_is_forgotten_once_the_camera_has_moved_far_without_being_measure
 
 def test_captions_do_not_halt_a_pan() -> None:
     assert pan(13, 5, has_captions=True).min() > 150
+
+
+@pytest.mark.parametrize("margin", [0, 0.015, 0.03])
+@pytest.mark.parametrize("labels", [BODY_PARTS, ["hair"]])
+@pytest.mark.parametrize("is_guess", [False, True])
+def test_a_plate_knows_no_hidden_pixel(margin: float, labels: list[str], is_guess: bool) -> None:
+    head = Detection(60, 60, np.ones((150, 150), np.uint8), 0.9, is_assumed=is_guess, is_glimpse=is_guess)
+    keyframes = [Keyframe(0, (0,), None, np.zeros((360, 360), bool), (head, head.shifted(168, 0)))]
+    clips = [*clips_of(np.zeros((1, 720, 720, 3), np.uint8))]
+    (opacity,) = Selection(Where(), live=lambda *_: iter(keyframes), labels=labels, margin=margin).stream(clips)
+    (plate,) = future_plates(clips, keyframes, margin)
+    assert plate[opacity[0] > 0, 3].max() == 0 < plate[opacity[0] == 0, 3].mean() - 150
 
 
 def carpet() -> tuple[UInt8Array, np.ndarray]:

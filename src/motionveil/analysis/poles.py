@@ -83,18 +83,22 @@ def _merged(strips: np.ndarray) -> Iterator[np.ndarray]:
 
 
 def _traces(key: int, box: Box, near: Sequence[_Outlined]) -> tuple[Mask, Mask]:
-    """The cells of a box that change where nobody else is, and those of them that the person of a track spans."""
-    changed, crossed = np.zeros((2, box[3] - box[1], box[2] - box[0]), bool)
+    """The cells of a box that change while the person of a track crosses them alone, and all that they cross.
+
+    What they never leave does not count: the middle of a plain coat does not change either.
+    """
+    changed, crossed, vacated = np.zeros((3, box[3] - box[1], box[2] - box[0]), bool)
     for last, now in pairwise(near):
         is_free = np.ones_like(changed)
         for other in (span for each in (last, now) for track, span in each.spans.items() if track != key):
             if intersection(other.box, box):
                 is_free &= other.within(box) == 0
         for span in (each.spans[key] for each in (last, now) if key in each.spans):
-            is_theirs = is_free & span.within(box).view(bool)
+            is_theirs = is_free & (is_spanned := span.within(box).view(bool))
+            vacated |= ~is_spanned
             changed |= is_theirs & now.changed.within(box).view(bool)
             crossed |= is_theirs
-    return changed, crossed
+    return changed & vacated, crossed & vacated
 
 
 def _strips(changed: Float32Array, crossed: Float32Array, height: int) -> Iterator[tuple[float, float, float]]:

@@ -13,7 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
-from ..scene.scene import FRINGE, Detection, Keyframe, union
+from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, union
 from .camera import View, largest_shift, rescaled
 from .cover import cells_of, close_slivers, cover_landmarks
 from .inpainting import inpainted, inpainted_along_edges
@@ -123,6 +123,7 @@ def _background(image: UInt8Array, keyframe: Keyframe, following: Sequence[Keyfr
         for pose in (None, *each.poses):
             cover_landmarks(limbs, replace(each, keypoints=pose))
     hidden = cells_of([*keyframe.detections, Detection(0, 0, limbs * np.uint8(FRINGE), 0)], grid, _ALL, room)
+    hidden |= cells_of(keyframe.detections, grid, HEAD, room)  # even a guessed one has a wide margin if hidden alone
     hidden |= cells_of((each for other in soon for each in other.detections), grid, _ALL[:-1])
     close_slivers(hidden, room)
     hidden = imaging.dilate(hidden, _RIM)

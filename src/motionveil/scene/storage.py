@@ -383,7 +383,7 @@ def decoded(index: int, data: bytes) -> Keyframe:
             name: arrays[f"{name} {number}"].reshape(_ARRAYS[name]).astype(np.float32) for name in names
         }
         detections.append(Detection(cells=cells, **floats, **record))
-        if not 0 <= detections[-1].vagueness <= 1:
+        if not 0 <= detections[-1].vagueness <= 1 or not np.isfinite(floats.get("poles", 0)).all():
             raise ValueError
     times = tuple(map(float, times))
     return Keyframe(index, times, flows, changed, tuple(detections), bool(is_fading), unexplained, held)
