@@ -384,3 +384,13 @@ def test_a_brief_head_on_a_truncated_body_needs_a_face_or_a_place_of_its_own(x: 
     assert found[0].has_joints
     assert (found[14].head is not None) == stays
     assert stays or np.isin(found[14].within((x - 9, 9, x + 9, 27)), HEAD).all()
+
+
+@pytest.mark.parametrize(("radius", "is_drawn"), [(12, True), (30, False)])
+def test_the_forearms_of_a_body_that_is_shrunk_into_the_frame_are_guesses(radius: int, is_drawn: bool) -> None:
+    keypoints, rows = np.array(walker().keypoints), keyframes_of([walker()])[0].grid[0]
+    keypoints[:KNEE, 1] = rows - np.repeat([60, 30, 55, 60, 60, 60, 5], 2)
+    head = np.array(Head(70, rows - 90, radius, 0, 1, 0, 0, -1), np.float32)
+    people = [replace(walker(), keypoints=keypoints, head=head) for _ in range(11)]
+    (result,) = [*with_lasting_limbs(keyframes_of(people), Tuning())][5].detections
+    assert np.array(result.keypoints)[WRIST, 2] == (1 if is_drawn else FAINT)

@@ -70,6 +70,16 @@ def test_the_filling_of_a_crowded_frame_changes_slowly_except_at_a_cut() -> None
     assert first < second < first + (third - first) / 5
 
 
+def test_a_gap_that_closes_in_a_crowded_frame_leaves_no_spot() -> None:
+    image, hidden, plate = np.full((160, 160, 3), 200, np.uint8), np.ones((160, 160), bool), CleanPlate()
+    image[:30, :30], image[118:122, 118:122], hidden[:30, :30] = 20, 255, False
+    for flow in (None, np.zeros((80, 80, 2), np.float32)):
+        hidden[105:135, 105:135] = flow is not None
+        filled = plate(image, hidden.copy(), flow, None, np.zeros_like(hidden, np.uint8))
+    assert filled[100:140, 100:140].min() > 160
+    assert np.ptp(filled[114:126, 114:126]) < 5  # what was visible may be somebody who was missed
+
+
 def test_a_glimpse_of_somebody_does_not_become_background() -> None:
     frames, hidden = np.full((41, 160, 160, 3), 100, np.uint8), np.zeros((160, 160), bool)
     frames[:, 70:90, 70:90], hidden[60:100, 60:100], nothing = 220, True, np.zeros_like(hidden)

@@ -363,12 +363,10 @@ def _enters_from_below(points: Float32Array, person: Detection, rows: int) -> Ma
 
     The pose network shrinks a body to fit it into the frame, so the head tells its least size.
     """
-    found = reach_of(own := np.array(person.keypoints))
-    reach = max(found, 0 if person.head is None else UPPER_ARM * Head(*person.head).radius)
-    hips, elbows = (
-        each[..., :ELBOW, 1] + reach / found * (each[..., joint : joint + 2, 1] - each[..., :ELBOW, 1])
-        for each, joint in ((own, HIP), (points, ELBOW))
-    )
+    own, least = np.array(person.keypoints), 0 if person.head is None else UPPER_ARM * Head(*person.head).radius
+    arms, reach = (points[:, ELBOW:WRIST, :2] - points[:, :ELBOW, :2]) @ (1, 1j), max(reach_of(own), least)
+    elbows = points[:, :ELBOW, 1] + arms.imag * np.maximum(1, least / (abs(arms) + 1))
+    hips = own[:ELBOW, 1] + (own[HIP:KNEE, 1] - own[:ELBOW, 1]) * reach / reach_of(own)
     return np.asarray((reach > _CLOSE_UP * rows and hips.min() > rows) & (elbows > rows - _EDGE * reach))
 
 

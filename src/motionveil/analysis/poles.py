@@ -20,9 +20,9 @@ from .context import with_context
 from .votes.voters import is_drawn
 
 _SECONDS = 2.0  # before and after, within which they cross it
-_HEIGHT = 32  # least height of a person, in cells
+_HEIGHT, _NARROWEST = 32, 4  # least height of a person, and least width of a pole, in cells
 _TRAVEL = 0.4  # least distance that they go sideways
-_WIDTH = 0.02, 0.2  # of a pole; anything wider may be a door in the colour of their clothes
+_WIDEST = 0.2  # anything wider may be a door in the colour of their clothes
 _SIDE = 0.08  # width of what must change beside it
 _LEANS = -0.1, -0.07, -0.04, -0.02, 0.0, 0.02, 0.04, 0.07, 0.1  # in columns per row
 _CORE, _EDGE, _BESIDE = 0.06, 0.3, 0.5  # changed shares of columns: in the middle of a pole, at its edge, and beside it
@@ -107,5 +107,5 @@ def _strips(changed: Float32Array, crossed: Float32Array, height: int) -> Iterat
     for left, right in np.flatnonzero(np.diff(shares < _EDGE, prepend=False, append=False)).reshape(-1, 2).tolist():
         beside = min(each.max(initial=0) for each in (changed[:left][-side:], changed[right:][:side]))
         is_hidden = shares[left:right].min() < _CORE and crossed[left:right].mean() > _CROSSED
-        if _WIDTH[0] <= (right - left) / height <= _WIDTH[1] and is_hidden and beside > _BESIDE:
+        if _NARROWEST <= right - left <= _WIDEST * height and is_hidden and beside > _BESIDE:
             yield float((_EDGE - shares[left:right]).sum()), left - 0.5, right - 0.5

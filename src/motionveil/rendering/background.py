@@ -206,7 +206,10 @@ class CleanPlate:
         filled = fill(image, hidden, plate) if hidden.any() else image.copy()
         self._plate = _seen(image, unseen | self._outvoted(filled, unseen, plate), plate)
         if self._last:
-            _steady(filled, self._last[0], hidden & self._last[1] & ~forget)
+            now, before = (imaging.resize_image(each, hidden.shape) for each in (filled, self._last[0]))
+            is_guess = is_new | imaging.dilate(imaging.differs(now, before, _CHANGED), _RIM)
+            last, was_filled = _continued(*self._last, hidden & is_guess)
+            _steady(filled, last, hidden & was_filled & ~forget)
         self._last = (filled.copy(), hidden) if hidden.mean() > _CROWDED else None
         return filled
 
@@ -244,6 +247,15 @@ class CleanPlate:
         votes = (1 - np.float32(2) * differs) * imaging.resize_map((~unseen).view(np.uint8), now.shape)
         self._leads = (self._leads + votes).clip(0, _MEMORY) * (then[..., 3] == 255)
         return imaging.resize_map(imaging.dilate(differs & (self._leads > 0), 2).view(np.uint8), unseen.shape) > 0
+
+
+def _continued(last: UInt8Array, filled: Mask, unknown: Mask) -> tuple[UInt8Array, Mask]:
+    """The last picture and its filled cells, continued into unknown ones. These would be spots of another colour."""
+    if not ((is_added := unknown & ~filled).any() and filled[::4, ::4].any()):
+        return last, filled
+    small = imaging.resize_image(last, filled.shape)[::4, ::4].astype(np.float32)
+    around = imaging.resize_image(cv2.convertScaleAbs(inpainted(small, filled[::4, ::4], _GREY)), last.shape)
+    return cv2.copyTo(around, imaging.resize_map(is_added.view(np.uint8), last.shape), last), filled | unknown
 
 
 def _steady(filled: UInt8Array, last: UInt8Array, hidden: Mask) -> None:
@@ -296,7 +308,8 @@ def _trust(now: UInt8Array, plate: UInt8Array) -> tuple[Float32Array, Float32Arr
 
     A shadow, or another exposure, changes the light on a place and leaves its pattern. So it costs no trust.
     """
-    is_hidden, known = now[..., 3] < 255, plate[..., 3] >= 254
+    # A narrow piece was seen between two covers, and is often a bag or a sleeve.
+    is_hidden, known = now[..., 3] < 255, imaging.dilate(~imaging.dilate(plate[..., 3] < 254, 2), 2)
     rim = (imaging.dilate(is_hidden, 4) & ~is_hidden & known).view(np.uint8)
     sums = [cv2.pyrDown(cv2.copyTo(each, rim).astype(np.float32)) for each in (now, plate)]
     shares = sums[0][..., 3] / 255
