@@ -31,7 +31,8 @@ def with_leg(keyframes: list[Keyframe]) -> list[int]:
     """The keyframes in which all of it is covered."""
     results = [*with_remains(keyframes)]
     for pair in zip(keyframes, results, strict=True):
-        assert np.array_equal(*(each.detections[0].silhouette_in(whole(GRID)) for each in pair))
+        before, after = (each.detections[0].silhouette_in(whole(GRID)) for each in pair)
+        assert np.array_equal(before, after)
     return [n for n, each in enumerate(results) if union(each.detections, GRID)[100:110, 20 + 5 * n :][:, :45].all()]
 
 
