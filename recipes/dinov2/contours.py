@@ -44,7 +44,7 @@ def _view(people: Sequence[_Somebody], empty: Sequence[Photo], random: np.random
     image, labels = _cropped(people[0], random)
     if is_pasted := people[0][0].domain == "street" and random.random() < 0.6:
         pixels = _doll(empty, random) if random.random() < 0.45 else _cut_out(image, labels)
-        image, labels = _texture(empty, random), (pixels[..., 3] > 127) * np.uint8(OWN)
+        image, labels = texture_of(empty, random), (pixels[..., 3] > 127) * np.uint8(OWN)
         pixels[..., :3] = pixels[..., :3] + random.uniform(0, 0.3) * (image.mean((0, 1)) - pixels[..., :3])
         blend(image, pixels, labels >= 0, random, (0.7, 1.3))
     if random.random() < (0.3 if people[0][0].domain == "street" else 0.08):
@@ -55,20 +55,23 @@ def _view(people: Sequence[_Somebody], empty: Sequence[Photo], random: np.random
         middle, way = random.uniform(20, 110, 2), 200 * random.normal(0, random.permutation([0.2, 1]))
         ends, width = np.rint([middle - way, middle + way]).astype(np.int32), int(np.exp(random.uniform(0.5, 2.7)))
         bar = cv2.polylines(np.zeros(_SIZE, np.uint8), [ends], False, 255, width, cv2.LINE_AA)
-        _add(np.dstack([_texture(empty, random), bar]), 0, image, labels, random)
+        _add(np.dstack([texture_of(empty, random), bar]), 0, image, labels, random)
     if random.random() < 0.15:
         image = streaked(image, random.integers(-3, 4, 2))
-    # Video is compressed at its own resolution, at which somebody distant has 20 pixels.
-    side = round(CONTOUR_PIXELS / max(1.0, random.uniform(0.2, 4.2 if people[0][0].domain == "street" else 3)))
-    small = imaging.resize_image(degraded(image, random), (side, side))
-    data = cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, int(random.integers(55, 98))])[1]
-    image = cv2.resize(np.array(cv2.imdecode(data, cv2.IMREAD_COLOR)), _SIZE)
+    image = compressed(image, random.uniform(0.2, 4.2 if people[0][0].domain == "street" else 3), random)
     if random.random() < 0.2:  # the edge of the frame
         turns, width = int(random.integers(4)), int(random.integers(10, 50))
         np.rot90(image, turns)[:width], np.rot90(labels, turns)[:width] = 0, 0
     cells = CONTOUR_CELLS, CONTOUR_CELLS
     labels = cv2.resize(labels, cells, interpolation=cv2.INTER_NEAREST_EXACT)
     return View(image, np.dstack([imaging.resize_image(image, cells), labels]), 0.0)
+
+
+def compressed(image: np.ndarray, factor: float, random: np.random.Generator) -> np.ndarray:
+    """A square, degraded, and enlarged by a factor from a video. In that, somebody distant has 20 pixels."""
+    small = imaging.resize_image(degraded(image, random), (round(len(image) / max(1.0, factor)),) * 2)
+    data = cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, int(random.integers(55, 98))])[1]
+    return cv2.resize(np.array(cv2.imdecode(data, cv2.IMREAD_COLOR)), image.shape[:2])
 
 
 def _cropped(somebody: _Somebody, random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
@@ -93,17 +96,17 @@ def _cut_out(image: np.ndarray, labels: np.ndarray) -> np.ndarray:
     return np.dstack([image, imaging.smooth((labels == OWN) * np.uint8(255), 0.6)])
 
 
-def _texture(empty: Sequence[Photo], random: np.random.Generator) -> np.ndarray:
+def texture_of(empty: Sequence[Photo], random: np.random.Generator, size: tuple[int, int] = _SIZE) -> np.ndarray:
     """A square of a photograph without people. A small one is as plain as a pitch or a shirt."""
     image = empty[int(random.integers(len(empty)))].images[0]
     side = 2 + int((min(image.shape[:2]) - 3) * random.random() ** 2)
     top, left = random.integers(np.subtract(image.shape[:2], side))
-    return imaging.resize_image(image[top : top + side, left : left + side], _SIZE).copy()
+    return imaging.resize_image(image[top : top + side, left : left + side], size).copy()
 
 
 def _doll(empty: Sequence[Photo], random: np.random.Generator) -> np.ndarray:
     """Somebody made of strokes, as RGBA. Nobody in the photographs runs, or stretches out their limbs."""
-    top, trousers, shoes = (np.dstack([_texture(empty, random), np.full(_SIZE, 255, np.uint8)]) for _ in range(3))
+    top, trousers, shoes = (np.dstack([texture_of(empty, random), np.full(_SIZE, 255, np.uint8)]) for _ in range(3))
     skin = np.r_[np.array([235, 185, 160]) * random.uniform(0.25, 1), 255]
     pixels, unit, build = np.zeros((*_SIZE, 4), np.uint8), random.uniform(16, 22), random.uniform(0.8, 1.25)
 

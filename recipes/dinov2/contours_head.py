@@ -21,7 +21,7 @@ from .outliner import FINE_WIDTH, WIDTH, Block, Outliner, shuffled
 _GUIDE, _FINEST = 5, 32  # channels: of colours and masks, and of the features of 2x2 cells
 
 
-def _layer(inputs: int, outputs: int, stride: int = 1) -> nn.Sequential:
+def normalised_layer(inputs: int, outputs: int, stride: int = 1) -> nn.Sequential:
     convolution = nn.Conv2d(inputs, outputs, 2 + stride, stride, 1, bias=False)
     return nn.Sequential(convolution, nn.BatchNorm2d(outputs), nn.ReLU(inplace=True))
 
@@ -31,10 +31,13 @@ class ContoursHead(Outliner):
 
     def __init__(self, blocks: int) -> None:
         super().__init__(blocks)
-        self.half_size, self.quarter_size = _layer(_GUIDE, _FINEST, 2), _layer(_FINEST, FINE_WIDTH, 2)
+        self.half_size, self.quarter_size = (
+            normalised_layer(_GUIDE, _FINEST, 2),
+            normalised_layer(_FINEST, FINE_WIDTH, 2),
+        )
         self.embed, self.spread = nn.Conv2d(FINE_WIDTH, WIDTH, 2, 2), nn.Conv2d(FINE_WIDTH, 4 * _FINEST, 1)
-        self.fuse, self.last = _layer(FINE_WIDTH, FINE_WIDTH), nn.Conv2d(_FINEST, 4, 1)
-        self.sharpen = nn.Sequential(_layer(_FINEST, _FINEST), _layer(_FINEST, _FINEST))
+        self.fuse, self.last = normalised_layer(FINE_WIDTH, FINE_WIDTH), nn.Conv2d(_FINEST, 4, 1)
+        self.sharpen = nn.Sequential(normalised_layer(_FINEST, _FINEST), normalised_layer(_FINEST, _FINEST))
         self._random = np.random.default_rng(0)
 
     def forward(self, tokens: Tensor, guide: Tensor) -> Tensor:

@@ -24,12 +24,14 @@ from motionveil.networks.dinov2 import (
     HEAD_PATH,
     HELD_PATH,
     HELD_TOKENS,
+    JOINTS_PATH,
     OWNERS_PATH,
     OWNERS_TOKENS,
     PEOPLE_TOKENS,
     TRUNK_PATH,
 )
 from motionveil.networks.engine import FileSource, load_network
+from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.networks.probes import PROBES_PATH
 
 from ..encoder.data import IGNORE, PERSON, Photo, load_photos
@@ -41,6 +43,10 @@ from .contours_head import ContoursHead
 from .head import Head
 from .held import held_views
 from .held_head import HeldHead
+from .joints.head import JointsHead
+from .joints.teacher import bodies_in
+from .joints.views import joint_views
+from .muon import Muon
 from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
 from .owners_head import OwnersHead
 from .probes import trained_probes
@@ -54,7 +60,7 @@ _VIEWS = {
 }
 """The number of views of each kind per photograph, by its domain."""
 _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
-_BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS = 16, 2000, 14_000, 8000, 12_000
+_BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 8000, 12_000, 20_000
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -91,7 +97,7 @@ def without_owners(sample: Sample) -> Sample:
 
 
 def train(
-    head: Head | OwnersHead | ClutterHead | HeldHead | ContoursHead,
+    head: Head | OwnersHead | ClutterHead | HeldHead | ContoursHead | JointsHead,
     items: Sequence[Sample],
     epochs: int,
     rate: float = 2e-3,
@@ -104,7 +110,7 @@ def train(
         uniform = [group for group in groups if items[group[0]][1].shape == items[group[-1]][1].shape]
         batches += [uniform[index] for index in random.permutation(len(uniform))]
     head.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-    optimiser = torch.optim.AdamW(head.parameters(), weight_decay=0.1)
+    optimiser = (Muon if isinstance(head, JointsHead) else torch.optim.AdamW)(head.parameters(), weight_decay=0.1)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, rate, total_steps=len(batches), pct_start=0.1)
     for batch in tqdm(batches, "training"):
         tokens, labels, angles = map(torch.stack, zip(*(items[index] for index in batch), strict=True))
@@ -169,12 +175,27 @@ def train_contours(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path)
     onnx.save(head.graph(OWNERS_TOKENS), CONTOURS_PATH)
 
 
+def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
+    """Write `JointsHead`. Half of the indoor photographs are left out, as they all show the same few people."""
+    chosen, teacher = (
+        [each for index, each in enumerate(photos) if each.domain != "indoor" or index % 2 == 0],
+        LandmarkEstimator(),
+    )
+    bodies = [body for photo in tqdm(chosen, "poses") for body in bodies_in(photo, teacher)]
+    samples = [*cache_views(joint_views(bodies, empty, range(_JOINTS)), PEOPLE_TOKENS, cache / "joints")]
+    torch.manual_seed(0)
+    train(head := JointsHead(len(PEOPLE_TOKENS)), samples, 5)
+    onnx.save(head.graph(PEOPLE_TOKENS), JOINTS_PATH)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 37 GB")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 45 GB")
     parser.add_argument(
-        "--only", choices=("people", "owners", "clutter", "held", "contours", "probes"), help="train only this"
+        "--only",
+        choices=("people", "owners", "clutter", "held", "contours", "joints", "probes"),
+        help="train only this",
     )
     arguments = parser.parse_args()
     onnx.save(trunk_graph(published_weights()), TRUNK_PATH)
@@ -187,8 +208,8 @@ def main() -> None:
         train_held(photos, arguments.out)
         return
     empty = [photo for photo in photos if photo.domain == "empty"]
-    if arguments.only == "contours":
-        train_contours(photos, empty, arguments.out)
+    if arguments.only in ("contours", "joints"):
+        (train_contours if arguments.only == "contours" else train_joints)(photos, empty, arguments.out)
         return
     outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
     by_name = {each.name: with_outlines(each) for each in outlined}
@@ -209,6 +230,7 @@ def main() -> None:
     if arguments.only is None:
         train_held(photos, arguments.out)
         train_contours(photos, empty, arguments.out)
+        train_joints(photos, empty, arguments.out)
 
 
 if __name__ == "__main__":

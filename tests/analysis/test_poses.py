@@ -14,11 +14,13 @@ from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.poses import SecondLook
 from motionveil.analysis.poses.adoption import completed_by, with_former
 from motionveil.analysis.poses.cutouts import cut_out, lacks_pose
+from motionveil.analysis.poses.fusion import Fusion
 from motionveil.analysis.poses.looks import JOINTS, SIDE, look_at
 from motionveil.analysis.poses.truncation import Continuation
 from motionveil.analysis.squares import square_of_body
+from motionveil.networks.dinov2 import PersonClassifier
 from motionveil.networks.landmarks import LandmarkEstimator
-from motionveil.scene.keypoints import ANKLE, BODY, HIP, KNEE, reach_of, with_sides_of
+from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, KNEE, VISIBLE, WRIST, reach_of, with_sides_of
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, whole
 
 Seen = tuple[Detection, Finder]
@@ -148,3 +150,79 @@ def test_somebody_whose_head_is_above_the_frame_gets_their_true_legs(seen: Seen)
     assert found.is_truncated
     assert abs(with_sides_of(np.array(found.keypoints), truth) - truth)[HIP : ANKLE + 2, :2].max() < reach_of(truth) / 2
     assert others == [person, hair]
+
+
+@pytest.fixture(scope="module")
+def classifier() -> PersonClassifier:
+    return PersonClassifier()
+
+
+def fused(classifier: PersonClassifier, finder: Finder, *keyframes: list[Detection]) -> Detection:
+    """The first person in the last of some keyframes."""
+    fusion, still = Fusion(classifier.joints, classifier.probe), np.zeros(finder.grid, bool)
+    return [fusion(Keyframe(0, (0.0,), None, still, tuple(each)), finder) for each in keyframes][-1].detections[0]
+
+
+def with_wrong_limb(person: Detection, first: int) -> Detection:
+    """Somebody without fingers, whose limb from an elbow or a knee on points the opposite way."""
+    keypoints, limb = np.array(person.keypoints), np.s_[first : HIP if first < HIP else BODY.stop : 2]
+    keypoints[limb, :2], keypoints[BODY.stop :] = 2 * keypoints[first - 2, :2] - keypoints[limb, :2], 0
+    return replace(person, keypoints=keypoints)
+
+
+def test_fusion_leaves_a_true_pose(seen: Seen, classifier: PersonClassifier) -> None:
+    assert error(fused(classifier, seen[1], [seen[0]]), np.array(seen[0].keypoints)) == 0
+
+
+@pytest.mark.parametrize("degrees", [0, 50])
+def test_fusion_finds_lost_joints_but_only_of_a_known_person(
+    seen: Seen, classifier: PersonClassifier, degrees: int
+) -> None:
+    shape, finder, truth = turned(seen, degrees)
+    assert error(fused(classifier, finder, [seen[0]], [shape]), truth) < 0.35
+    assert fused(classifier, finder, [shape]) is shape
+
+
+@pytest.mark.parametrize("first", [ELBOW, KNEE])
+def test_fusion_moves_a_wrong_limb_whose_place_stays_covered(
+    seen: Seen, classifier: PersonClassifier, first: int
+) -> None:
+    found = fused(classifier, seen[1], [wrong := with_wrong_limb(seen[0], first)])
+    assert error(found, truth := np.array(seen[0].keypoints)) < 0.1 < 0.3 < error(wrong, truth)
+    assert any(np.array_equal(each, np.array(wrong.keypoints)) for each in found.poses)
+
+
+def test_fusion_moves_no_arm_away_from_its_fingers(seen: Seen, classifier: PersonClassifier) -> None:
+    keypoints = np.array(with_wrong_limb(seen[0], ELBOW).keypoints)
+    keypoints[HANDS[0]] = keypoints[WRIST]
+    assert error(fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)]), keypoints) == 0
+
+
+def test_fusion_adds_no_arm_whose_hand_is_hidden_or_a_neighbours(seen: Seen, classifier: PersonClassifier) -> None:
+    keypoints, cells = np.array(seen[0].keypoints), seen[0].cells.copy()
+    keypoints[WRIST, 2], keypoints[BODY.stop :] = 0.1, 0
+    person, neighbour = (
+        replace(seen[0], keypoints=keypoints),
+        Detection(0, 0, cells[:1, :1], 0.9, keypoints=seen[0].keypoints),
+    )
+    beyond = 1.4 * keypoints[WRIST, :2] - 0.4 * keypoints[ELBOW, :2] - person.box[:2]
+    cv2.circle(cells, beyond.astype(int).tolist(), round(0.55 * reach_of(keypoints)), 0, cv2.FILLED)
+    results = (
+        fused(classifier, seen[1], each) for each in ([person], [person, neighbour], [replace(person, cells=cells)])
+    )
+    assert [np.array(each.keypoints)[WRIST, 2] >= VISIBLE for each in results] == [True, False, False]
+
+
+def test_fusion_replaces_a_misplaced_body_unless_its_head_would_be_uncovered(
+    seen: Seen, classifier: PersonClassifier
+) -> None:
+    (person, finder), truth = seen, np.array(seen[0].keypoints)
+    keypoints, head = np.pad(truth[BODY], ((0, 42), (0, 0))), np.array(person.head)
+    keypoints[BODY, 1] += 1.3 * reach_of(truth)
+    head[1], head[-2] = head[1] + 1.3 * reach_of(truth), 1
+    found = fused(classifier, finder, [wrong := replace(person, keypoints=keypoints, head=head)])
+    x, y = head[:2].astype(int).tolist()
+    assert error(found, truth) < 0.35
+    assert found.within((x, y, x + 1, y + 1)).item() in HEAD
+    head[:2] = 20
+    assert fused(classifier, finder, [wrong]) is wrong

@@ -11,7 +11,7 @@ from motionveil.rendering.layers import Window, lay
 from motionveil.rendering.outlines import bend_of_spine
 from motionveil.rendering.posture import posture_of
 from motionveil.rendering.trousers import add_shoe, add_shoes_at_ends
-from motionveil.scene.keypoints import ANKLE, ELBOW, HIP, KEYPOINTS, KNEE, SHOULDER, Head
+from motionveil.scene.keypoints import ANKLE, ELBOW, HEEL, HIP, KEYPOINTS, KNEE, SHOULDER, TOE, Head
 
 from ..analysis.test_smoothing import TORSO
 
@@ -76,3 +76,10 @@ def test_a_long_leg_without_joints_ends_in_a_shoe(end: int, has_shoe: bool) -> N
     shape[20:100, 80:120] = shape[100:end, 90:110] = 255
     add_shoes_at_ends(colours, shape, Waist(100 + 100j, 0.5, 80j), WINDOW, WINDOW.shape)
     assert colours[[end - 25, end - 5], 100].any(1).tolist() == [False, has_shoe]
+
+
+def test_a_shoe_seen_from_the_front_is_wider_than_its_ankle() -> None:
+    person = upright({SHOULDER: 20, ELBOW: 50, HIP: 80, KNEE: 120, ANKLE: 160, HEEL: 166, TOE: 180})
+    person.shares[140:] = 0
+    widths = picture_of(person).any(2).sum(1)
+    assert widths[179] > widths[164]

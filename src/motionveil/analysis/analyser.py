@@ -45,6 +45,7 @@ from .people import PeopleFinder, joined_at_seam
 from .plausibility import has_face
 from .poses import SecondLook
 from .poses.crossing import with_own_arms
+from .poses.fusion import Fusion
 from .poses.truncation import Continuation
 from .propagation import Propagation
 from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
@@ -97,11 +98,12 @@ class Analyser:
             return
         (frames, copies), classifier = fork(frames_of(clips, self.tuning)), self.people.classifier
         propagated, with_second_look = Propagation(classifier.contour, self.tuning), SecondLook(classifier.probe)
-        continued = Continuation(classifier.probe)
+        continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
         for keyframe in self._at_first_look(frames):
             finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
-            yield with_own_arms(continued(with_second_look(exact, finder), finder), finder)
+            posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
+            yield fused(posed, finder)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)

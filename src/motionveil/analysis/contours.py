@@ -14,6 +14,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Float32Array, Mask, UInt8Array
 from ..networks.dinov2 import CONTOUR_CELLS, CONTOUR_PIXELS, PersonMaps
+from ..networks.landmarks import Square
 from ..scene.motion import grown
 from ..scene.scene import PERSON, Box, Detection, Keyframe, cropped, has_values, united
 from .instances import DETAILS, attached
@@ -72,6 +73,14 @@ def _silhouettes_in(box: Box, people: Sequence[Detection]) -> Mask:
     return np.asarray(np.any([nobody, *(each.silhouette_in(box) for each in people)], 0))
 
 
+def masks_in(square: Square, person: Detection, others: Sequence[Detection]) -> Mask:
+    """(72, 72, 2), the silhouette of somebody in an upright square, and those of all others."""
+    (x, y), half = square.centre.astype(int).tolist(), round(square.side / 2)
+    own = person.silhouette_in(box := (x - half, y - half, x + half, y + half))
+    both = np.dstack([own, _silhouettes_in(box, others) & ~own]).view(np.uint8)
+    return square._replace(centre=square.centre - box[:2]).crop(both, CONTOUR_CELLS) > 0
+
+
 def outlined(person: Detection, others: Sequence[Detection], outliner: Outliner, finder: Finder) -> Detection | None:
     """What a close look shows at a rough silhouette. Its score is DINOv2's probability of a person."""
     centre = (square := square_of_silhouette(person, _ROOM)).centre
@@ -79,9 +88,7 @@ def outlined(person: Detection, others: Sequence[Detection], outliner: Outliner,
     if (box := grown((x, y, x, y), round(square.side / 2), finder.grid)) is None:
         return None
     own, local = person.silhouette_in(box), square._replace(centre=centre - box[:2])
-    theirs = _silhouettes_in(box, others) & ~own
-    masks = local.crop(np.dstack([own, theirs]).view(np.uint8), CONTOUR_CELLS) > 0
-    logits, maps = outliner(finder.crop(square, 3 * CONTOUR_PIXELS), masks)
+    logits, maps = outliner(finder.crop(square, 3 * CONTOUR_PIXELS), masks_in(square, person, others))
 
     def on_grid(values: np.ndarray, flags: int = cv2.INTER_LINEAR) -> np.ndarray:
         return cv2.warpAffine(values, local.matrix(len(values)), own.shape[::-1], flags=flags)

@@ -46,10 +46,15 @@ def is_at_head(joints: Float32Array, cells: Float32Array) -> bool:
     return bool(len(cells) and np.linalg.norm(joints[7:9, :2].mean(0) - cells.mean(0)) ** 2 < len(cells))
 
 
+def radius_of_head(reach: float, area: int) -> float:
+    """From the length of an upper arm, and the number of cells that the parts give a head."""
+    return float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))
+
+
 def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     """A head from the joints (n, 3) of the pose network, and the number of its cells."""
     ears, eyes, mouth = joints[7:9].mean(0), joints[[2, 5]].mean(0), joints[9:11].mean(0)
-    radius = float(np.clip(0.45 * np.sqrt(area), 0.32 * reach, 0.44 * reach))
+    radius = radius_of_head(reach, area)
     down = unit(unit((mouth - eyes)[:2]) + unit((joints[FACE_JOINTS : FACE_JOINTS + 2].mean(0) - ears)[:2]))
     nose, right = ((joints[0] + eyes) / 2 - ears)[:2], np.array([down[1], -down[0]])
     # Whoever faces the camera has their left ear on the right. In a profile, the ears coincide. So do all points of

@@ -43,16 +43,16 @@ def verified(found: Sequence[Detection], probe: Prober, finder: Finder) -> list[
     people, changed = [each for each in found if each.label == PERSON], dict[Detection, Detection]()
     for person in sorted(people, key=lambda each: -each.cells.size)[:_MOST]:
         others = [each for each in people if each is not person]
-        changed[person] = _with_bust(_with_arms(person, others, look, finder), look, finder)
+        changed[person] = with_turn(_with_arms(person, others, look, finder), probe, finder)
     return [changed.get(each, each) for each in found]
 
 
-def _with_bust(person: Detection, look: _Look, finder: Finder) -> Detection:
+def with_turn(person: Detection, probe: Prober, finder: Finder) -> Detection:
     """Somebody with the turn of their head as DINOv2 sees it, unless the face network knows better."""
     guess = None if has_face(person) else with_outstanding_head(with_head(person)).head
     if guess is None or (head := Head(*guess.tolist())).radius * finder.scale < _RADIUS:
         return person
-    is_head, right, away = look("bust", square_of_bust(head))
+    is_head, right, away = probe("bust", finder.crop(square_of_bust(head), CROP))
     if is_head < (_SURE if person.head is None else _SEEN):
         return person
     # The less certain DINOv2 is, the shorter its vector.

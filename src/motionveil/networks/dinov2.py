@@ -10,6 +10,7 @@ from safetensors.numpy import load_file
 from .. import imaging
 from .._core.errors import OptionError
 from .._core.types import Float32Array, Mask, UInt8Array
+from .affinity import JOINT_CELLS, JOINT_PIXELS, KINDS
 from .engine import FileSource, InferenceNetwork, load_network
 from .probes import PROBE_PATCHES, PROBE_TOKENS, PROBES_PATH, Probe, features_of
 from .weights import ASSETS
@@ -21,6 +22,7 @@ OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE
 CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion on people, from the same tokens
 HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", OWNERS_TOKENS[-1:]  # the same for the things that they hold
 CONTOURS_PATH = ASSETS / "dinov2_contours.onnx"  # the outline of one person, from the same tokens and a rough mask
+JOINTS_PATH = ASSETS / "dinov2_joints.onnx"  # their joints, from `PEOPLE_TOKENS` and that mask
 CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * 8  # along a side of its crop, and of its masks
 
 
@@ -60,6 +62,7 @@ class PersonClassifier:
         self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
         self._held = load_network(FileSource(HELD_PATH, dynamic=True), threads=threads)
         self._contours = load_network(FileSource(CONTOURS_PATH, dynamic=True), threads=threads)
+        self._joints = load_network(FileSource(JOINTS_PATH, dynamic=True), threads=threads)
         self._probes = load_file(PROBES_PATH)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
@@ -83,6 +86,13 @@ class PersonClassifier:
         tokens = self._trunk((image := imaging.resize_image(crop, (CONTOUR_PIXELS,) * 2))[None])
         guide = np.dstack([imaging.resize_image(image, masks.shape) / np.float32(255), masks])
         return self._contours(*tokens, guide[None])[0][0, ..., 0], self._maps(tokens)
+
+    def joints(self, crop: UInt8Array, masks: Mask) -> Float32Array:
+        """The maps (44, 44, 22) of one person: heatmaps from 0 to 1, and fields. See `affinity` and `contour`."""
+        tokens = self._trunk((image := imaging.resize_image(crop, (JOINT_PIXELS,) * 2))[None])[-len(PEOPLE_TOKENS) :]
+        guide = np.dstack([imaging.resize_image(each, (JOINT_CELLS,) * 2) for each in (image, masks * np.uint8(255))])
+        logits, fields = np.split(self._joints(*tokens, guide[None] / np.float32(255))[0][0], [len(KINDS)], 2)
+        return np.dstack([0.5 + 0.5 * np.tanh(logits / 2), fields])
 
     def probe(self, name: Probe, crop: UInt8Array) -> list[float]:
         """The logits of a linear probe for a square crop (n, n, 3) uint8 RGB."""

@@ -36,7 +36,7 @@ from .layers import (
     with_shadows,
 )
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
-from .posture import LEG_RADII, Posture, posture_of
+from .posture import Posture, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -235,7 +235,7 @@ def _fitted(shape: UInt8Array, missing: UInt8Array, pose: Posture, window: Windo
     body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
     body = cv2.max(cv2.min(body, envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
-    legs = window.mask(stroke(each.leg, LEG_RADII) for each in pose.sides if each.seen > 2)
+    legs = window.mask(pose.slimmest_leg(each) for each in pose.sides if each.seen > 2)
     body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
     inner = 0.85 * neck + 0.15 * hips
     sleeves = (each.sleeve_ends for each in pose.sides if each.opacity > 0.5)

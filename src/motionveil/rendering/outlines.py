@@ -55,7 +55,7 @@ def continued_along_bones(person: Silhouette, others: Iterable[Silhouette]) -> S
     if not (others := [each for each in others if intersection(each.box, person.box)]):
         return person
     pose = posture_of(person, None, ())
-    if not (legs := [pose.stroke(each.leg, LEG_RADII) for each in pose.sides if each.seen > 2]):
+    if not (legs := [pose.slimmest_leg(each) for each in pose.sides if each.seen > 2]):
         return person
     flanks = (pose.spine, *((each.arm[0], each.leg[0]) for each in pose.sides))
     trunk = [pose.stroke([0.85 * top + 0.15 * bottom, bottom], [LEG_RADII[0]] * 2) for top, bottom in flanks]

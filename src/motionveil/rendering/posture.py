@@ -29,9 +29,13 @@ from ..scene.keypoints import (
     reach_of,
 )
 from .hands import Mitten, as_points
-from .layers import Colour, Stroke
+from .layers import Colour, Stroke, direction
 
 LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
+_TOE_CAP, _SIDEWAYS = (
+    0.165,
+    (0.15, 0.45),
+)  # that of a toe from the front, and how far it sticks out until it is in profile
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
@@ -97,6 +101,14 @@ class Posture(NamedTuple):
     def lacks_arm(self) -> bool:
         """Whether joints show fewer than two. Nobody has a third."""
         return any(each.opacity <= 0.5 for each in self.sides)
+
+    def slimmest_leg(self, side: Side) -> Stroke:
+        """A shoe is wider than it is high. With the same toe from the front as from the side, a leg ends in a peg."""
+        _, knee, ankle, heel, toe = side.leg
+        sideways = abs(((toe - heel) / direction(ankle - knee)).imag) / self.reach
+        return self.stroke(
+            side.leg, [*LEG_RADII[:-1], float(np.interp(sideways, _SIDEWAYS, (_TOE_CAP, LEG_RADII[-1])))]
+        )
 
     def stroke(self, points: Sequence[complex], radii: Sequence[float], value: Colour | float = 255) -> Stroke:
         """A stroke whose radii are given in lengths of an upper arm."""

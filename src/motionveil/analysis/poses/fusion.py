@@ -1,0 +1,145 @@
+"""DINOv2's joints complete and correct those of the pose network.
+
+That network is more exact, but it cannot be told whom to look at, and is as sure of a guess as of what it sees.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from heapq import nlargest
+
+import numpy as np
+
+from ..._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from ...networks.affinity import JOINT_PIXELS, SKULL
+from ...scene.keypoints import (
+    BODY,
+    ELBOW,
+    HIP,
+    KEYPOINTS,
+    KNEE,
+    SHOULDER,
+    Head,
+    reach_of,
+)
+from ...scene.scene import HEAD, PERSON, Detection, Keyframe
+from ..bodies import Trace
+from ..contours import masks_in
+from ..heads import radius_of_head, with_head
+from ..landmarks import Finder, with_more_hands
+from ..plausibility import has_face, has_loose_head, may_lose_head, share_under, with_covered
+from ..squares import pieces_of, square_of_silhouette
+from ..verification import Prober, with_turn
+from .adoption import with_former
+from .grafting import with_mapped_limbs
+from .looks import is_inside
+from .parsing import JointMaps, Trunk, as_rows, heading, trunk_in
+
+_MOST, _CELLS = 24, 40  # people in a frame who get a look, the largest first; and their least area
+_ROOM = 3  # cells by which that look is wider than usual
+_CLOSE_UP = 0.12  # radius of a head, relative to that look, from which too little of a body is in it
+_MEMORY = 3.0  # seconds for which joints or a face prove that a track is a person
+_TRUNK, _ASTRAY = 0.48, 0.62  # least support of a trunk, and the share of it below which another is misplaced
+_HAND = 1 + BODY_PARTS.index("hand")
+Mapper = Callable[[UInt8Array, Mask], Float32Array]  # see `PersonClassifier.joints`
+
+
+class Fusion:
+    """Takes DINOv2's trunks and limbs where these are clearly better. Call it once per keyframe of a video.
+
+    It would fill the outline of a bottle with a body. So it is only asked about those who have had joints or a face.
+    """
+
+    def __init__(self, mapper: Mapper, probe: Prober) -> None:
+        self._mapper, self._probe, self._proven = mapper, probe, dict[int, float]()
+
+    def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
+        people, now = [*keyframe.detections], keyframe.time
+        self._proven = {track: time for track, time in self._proven.items() if now - time < _MEMORY}
+        self._proven |= {
+            each.track: now for each in people if has_face(each) or (each.has_joints and each.head is not None)
+        }
+        chosen = (each for each in people if each.track in self._proven and _shows_body(each))
+        for person in nlargest(_MOST, chosen, lambda each: each.cells.size):
+            others = [each for each in people if each is not person and each.label == PERSON]
+            found = self._fused(person, others, finder)
+            people[people.index(person)] = found if found.head is person.head else with_turn(found, self._probe, finder)
+        return replace(keyframe, detections=tuple(people))
+
+    def _fused(self, person: Detection, others: Sequence[Detection], finder: Finder) -> Detection:
+        """Before anything changes, a look in the mirror must bear it out."""
+        square = square_of_silhouette(person, _ROOM)
+        crop, masks = finder.crop(square, 2 * JOINT_PIXELS), masks_in(square, person, others)
+        maps = JointMaps(self._mapper(crop, masks), square)
+        if with_mapped_joints(person, others, maps, finder.grid) is person:
+            return person
+        maps = maps.with_mirror_image(self._mapper(crop[:, ::-1].copy(), masks[:, ::-1]))
+        return with_mapped_joints(person, others, maps, finder.grid)
+
+
+def _shows_body(person: Detection) -> bool:
+    if person.is_truncated or person.silhouette.sum() < _CELLS:
+        return False
+    return (head := with_head(person).head) is None or bool(head[2] < _CLOSE_UP * square_of_silhouette(person).side)
+
+
+def with_mapped_joints(
+    person: Detection, others: Sequence[Detection], maps: JointMaps, grid: tuple[int, int]
+) -> Detection:
+    """Somebody with a new body, if they have none or a misplaced one; or else with corrected limbs."""
+    support = _support(maps, trunk := trunk_in(maps))
+    if person.has_joints:
+        points = (own := np.array(person.keypoints))[:, :2] @ (1, 1j)
+        if _support(maps, Trunk(trunk.skull, points[:ELBOW], points[HIP:KNEE])) > _ASTRAY * support:
+            if np.array_equal(keypoints := with_mapped_limbs(person, others, maps, grid), own):
+                return person
+            has_moved = not np.array_equal(keypoints[:, :2], own[:, :2])
+            return replace(with_covered(person, own, None, grid) if has_moved else person, keypoints=keypoints)
+    if support < _TRUNK or not is_inside(as_rows(np.array([trunk.skull])), grid).all():
+        return person
+    keypoints = with_mapped_limbs(replace(person, keypoints=_body_of(trunk)), others, maps, grid)
+    found = with_more_hands(replace(person, keypoints=keypoints, doubted=None), person.hands, grid[1])
+    head = _head_of(trunk, reach_of(keypoints), len(next(pieces_of(person, HEAD), ())))
+    if person.head is None or np.hypot(*(person.head - head)[:2]) > max(head[2], person.head[2]):
+        if not _may_move_head(person, grid):
+            return person
+        found = replace(with_covered(found, None, with_head(person).head, grid), head=head, turn=None)
+    is_theirs = not has_loose_head(found) and Trace(0, keypoints[BODY]).is_lost(others)
+    return with_former(found, person, grid) if is_theirs else person
+
+
+def _may_move_head(person: Detection, grid: tuple[int, int]) -> bool:
+    """Whether its former place would stay covered as a head, and no hand there would lose its name."""
+    head = with_head(person).head
+    return may_lose_head(person, grid) and (head is None or not share_under(Head(*head.tolist()), person, [_HAND]))
+
+
+def _support(maps: JointMaps, trunk: Trunk) -> float:
+    """From 0 to 1, how clearly the maps show a trunk. Hips are often hidden, so only their direction counts."""
+    waist = 0.3 * trunk.shoulders + 0.7 * trunk.hips
+    evidence = (
+        maps.heat(SKULL, np.array(trunk.skull)),
+        maps.heat(SHOULDER, trunk.shoulders),
+        maps.affinity(HIP, trunk.shoulders, waist),
+    )
+    return float(np.cbrt(np.prod([each.mean() for each in evidence])))
+
+
+def _body_of(trunk: Trunk) -> Float32Array:
+    """The keypoints (64, 4) of a trunk, whose limbs are unseen and hang down."""
+    keypoints, spine = np.zeros((len(KEYPOINTS), 4), np.float32), (trunk.hips - trunk.shoulders).mean()
+    arms = trunk.shoulders + spine * np.array([0, 0.5, 0.95, 1.1, 1.1, 1.05])[:, None]
+    legs = trunk.hips + spine * np.array([0, 0.75, 1.45, 1.5, 1.6])[:, None]
+    keypoints[BODY, :2], keypoints[:ELBOW, 2], keypoints[HIP:KNEE, 2] = as_rows(np.r_[arms, legs].ravel()), 1, 1
+    return keypoints
+
+
+def _head_of(trunk: Trunk, reach: float, area: int) -> Float32Array:
+    """A head whose turn is unknown. area: its cells."""
+    down, radius = (
+        heading(0.8 * trunk.shoulders.mean() + 0.2 * trunk.hips.mean() - trunk.skull),
+        radius_of_head(reach, area),
+    )
+    centre = trunk.skull - 0.1 * radius * down
+    return np.array(Head(centre.real, centre.imag, radius, down.real, down.imag, 0, 0, -1, eyes=-1), np.float32)

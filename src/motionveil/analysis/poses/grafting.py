@@ -1,0 +1,76 @@
+"""Which of DINOv2's limbs a body gets. Lengths are in upper arms."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from ..._core.types import Float32Array
+from ...scene.keypoints import BODY, CLEAR, HANDS, HIP, PINKY, SHOULDER, TOE, VISIBLE, WRIST, reach_of
+from ...scene.scene import Detection
+from .looks import is_inside
+from .parsing import JointMaps, Points, as_rows, heading, limbs_in, side_by_side
+
+_HINT, _LIMB, _ELSEWHERE = 0.04, 0.26, 0.38  # least support of a limb: as a guess, to be seen, and to replace another
+_LEAD = 0.22  # by which it must exceed that of a limb that the pose network has seen
+_NEAR = {SHOULDER: 0.6, HIP: 0.45}  # distances up to which both networks mean the same arm or leg
+_PROFILE = 0.6  # width of the shoulders below which the far arm is mostly hidden
+_HAND = 0.28 + 0.05j, 0.28 - 0.05j, 0.2 - 0.08j  # little finger, index and thumb from the wrist, along the forearm
+_FEET = 0.3, 0.42, 0.55  # distances from an ankle at which its toes are looked for
+
+
+def with_mapped_limbs(
+    person: Detection, others: Sequence[Detection], maps: JointMaps, grid: tuple[int, int]
+) -> Float32Array:
+    """Somebody's keypoints (64, 4) with the limbs of maps. Arms with fingers stay, as does what leaves the frame."""
+    reach = reach_of(keypoints := np.array(person.keypoints))
+    for root, stop in (SHOULDER, HIP), (HIP, BODY.stop):
+        joints = keypoints[root + np.array([[0, 2, 4], [1, 3, 5]])]
+        old, is_known, is_seen = joints[..., :2] @ (1, 1j), joints[:, 1, 2] > 0, joints[:, 2, 2] >= VISIBLE
+        is_fixed = is_seen & ~is_inside(joints[:, 2], grid)
+        is_fixed |= [root == SHOULDER and keypoints[each].any() for each in HANDS]
+        leads = np.select([is_fixed, is_seen, is_known], [1, _LEAD, _LEAD / 2])
+        limbs, support = limbs_in(maps, root, old, leads, reach)
+        if root == HIP and not is_known.any():
+            support, limbs = maps.support(root, limbs), side_by_side(maps, limbs, reach)
+        is_elsewhere = is_known & (abs(limbs - old).max(1) > _NEAR[root] * reach)
+        clarity = np.cbrt(support[:, 0] * support[:, 1] ** 2) * ~is_fixed
+        is_clear = (clarity > np.where(is_elsewhere, _ELSEWHERE, _LIMB)) & is_inside(as_rows(limbs[:, 2]), grid)
+        for side in np.lexsort((-clarity, ~is_seen)).tolist():
+            rest, is_taken = keypoints[root + 2 + side : stop : 2], is_clear[side] and (is_elsewhere | ~is_seen)[side]
+            if root == SHOULDER and _is_echo(limbs[side], keypoints[1 - side : PINKY : 2], reach):
+                continue
+            is_taken = is_taken and (root == HIP or _has_own_hand(limbs[side], person, others, reach))
+            # The silhouette or the track may yet confirm a guess.
+            if (is_taken and is_elsewhere[side]) or (clarity[side] > _HINT and not is_known[side]):
+                rest[:, :2], rest[:, 3] = as_rows(_with_ends(limbs[side, 1:], root, maps, reach)), joints[side, 0, 3]
+                rest[0, 2] = max(rest[0, 2], CLEAR * (support[side, 0] > _LIMB))
+            rest[:, 2] = rest[:, 2].clip(CLEAR * is_taken)
+    return keypoints
+
+
+def _is_echo(arm: Points, other: Float32Array, reach: float) -> bool:
+    """Whether an arm (3,) may be a mere double of another (3, 4). DINOv2 expects two, also in a profile."""
+    shoulders, elbows, _ = abs(arm - other[:, :2] @ (1, 1j)) / reach
+    return bool(other[2, 2] >= VISIBLE and min(shoulders, elbows) < _PROFILE)
+
+
+def _has_own_hand(arm: Points, person: Detection, others: Sequence[Detection], reach: float) -> bool:
+    """Whether an arm (3,) ends on somebody, and not in a neighbour's hand. DINOv2 also shows what is under a table."""
+    wrists = (wrist for each in others if each.keypoints is not None for wrist in each.keypoints[WRIST:PINKY])
+    if any(each[2] >= VISIBLE and abs(complex(*each[:2]) - arm[2]) < _NEAR[SHOULDER] * reach for each in wrists):
+        return False
+    knuckles, room = arm[2] + _HAND[0].real * reach * heading(arm[2] - arm[1]), max(1, round(0.1 * reach))
+    x, y = round(knuckles.real), round(knuckles.imag)
+    return bool(person.silhouette_in((x - room, y - room, x + room + 1, y + room + 1)).any())
+
+
+def _with_ends(bone: Points, root: int, maps: JointMaps, reach: float) -> Points:
+    """A forearm (2,) followed by the joints of its hand, or a shin by heel and toe."""
+    end, onwards = bone[1], reach * heading(bone[1] - bone[0])
+    if root == SHOULDER:
+        return np.asarray(np.r_[bone, end + onwards * np.array(_HAND)])
+    toes = end + onwards * np.outer(_FEET, np.exp(1j * np.linspace(-1.9, 1.9, 15))).ravel()
+    toe = np.average(toes, weights=(maps.heat(TOE, toes) * maps.affinity(TOE, end, toes)) ** 3 + 1e-9)
+    return np.asarray(np.r_[bone, end + 0.18 * onwards - 0.2 * (toe - end), toe])
