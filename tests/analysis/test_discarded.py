@@ -8,11 +8,11 @@ import pytest
 
 from motionveil import Clip, Where
 from motionveil._core.types import BODY_PARTS
-from motionveil.analysis.plausibility import corrected
+from motionveil.analysis.plausibility import corrected, with_former_head
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.rendering.selection import Selection
-from motionveil.scene.keypoints import HANDS
+from motionveil.scene.keypoints import BODY, HANDS
 from motionveil.scene.scene import Detection
 from motionveil.scene.storage import decoded, encoded
 
@@ -57,3 +57,22 @@ def test_a_sliver_between_two_covers_is_closed_and_a_wider_gap_is_not() -> None:
     selection = Selection(Where(), live=lambda *_: iter([keyframe_of(*people)]), labels=BODY_PARTS, margin=0.015)
     row = next(selection.stream([Clip(np.zeros((1, *GRID, 3), np.uint8), 0, (Fraction(0),))]))[0, 100]
     assert np.flatnonzero(np.diff(row)).tolist() == [44, 109, 124, 154]
+
+
+def test_a_former_head_stays_covered_and_renames_nothing() -> None:
+    person = body(LEFT_ARM)
+    person.cells[person.silhouette & (np.cumsum(person.silhouette).reshape(person.cells.shape) < 99)] = 1  # hair
+    moved = with_former_head(person, np.array([30, 30, 9, 0, 1, 0, 0, -1, 1, 0], np.float32), GRID)
+    assert cover_of(moved, "hair")[:, 22:38, 22:38].all()
+    assert not cover_of(person, "hair")[:, 30, 30].any()
+    assert np.array_equal(moved.silhouette_in(person.box), person.silhouette)
+
+
+def test_a_pose_that_only_corrections_outvote_stays_covered() -> None:
+    first, still = body(LEFT_ARM, (100, -50)), np.zeros((1, 9, 9, 2), "f4")
+    (keypoints := np.array(body(LEFT_ARM).keypoints))[BODY, 1] += 35
+    other = replace(first, keypoints=keypoints).discarding(np.array(first.keypoints))
+    people = [*[other] * 3, first, *[other] * 3]
+    keyframes = (replace(keyframe_of(each), index=n, times=(n / 5,), flows=still) for n, each in enumerate(people))
+    x, y = np.array(first.keypoints)[LEFT_ARM[1], :2].astype(int).tolist()
+    assert [*smoothed(keyframes, Tuning())][3].detections[0].within((x, y, x + 1, y + 1))

@@ -213,16 +213,28 @@ def test_fusion_adds_no_arm_whose_hand_is_hidden_or_a_neighbours(seen: Seen, cla
     assert [np.array(each.keypoints)[WRIST, 2] >= VISIBLE for each in results] == [True, False, False]
 
 
-def test_fusion_replaces_a_misplaced_body_unless_its_head_would_be_uncovered(
-    seen: Seen, classifier: PersonClassifier
-) -> None:
+def test_fusion_replaces_a_misplaced_body_unless_it_has_a_face(seen: Seen, classifier: PersonClassifier) -> None:
     (person, finder), truth = seen, np.array(seen[0].keypoints)
     keypoints, head = np.pad(truth[BODY], ((0, 42), (0, 0))), np.array(person.head)
     keypoints[BODY, 1] += 1.3 * reach_of(truth)
     head[1], head[-2] = head[1] + 1.3 * reach_of(truth), 1
     found = fused(classifier, finder, [wrong := replace(person, keypoints=keypoints, head=head)])
-    x, y = head[:2].astype(int).tolist()
     assert error(found, truth) < 0.35
-    assert found.within((x, y, x + 1, y + 1)).item() in HEAD
-    head[:2] = 20
+    assert found.former_head is head
+    assert np.array_equal(np.array(found.discarded)[-1], keypoints)
+    head[-2] = 0.5
     assert fused(classifier, finder, [wrong]) is wrong
+
+
+def test_fusion_moves_a_head_off_the_chest_but_not_onto_a_neighbours(seen: Seen, classifier: PersonClassifier) -> None:
+    truth, head = np.array(seen[0].head), np.array(seen[0].head)
+    head[1], head[-2] = head[1] + 2 * head[2], 1
+    wrong, neighbour = replace(seen[0], head=head), Detection(0, 0, np.ones((1, 1), np.uint8), 0.9, head=truth)
+    assert np.hypot(*(np.array(fused(classifier, seen[1], [wrong]).head) - truth)[:2]) < 0.6 * truth[2]
+    assert fused(classifier, seen[1], [wrong, neighbour]).head is head
+
+
+def test_fusion_keeps_the_limbs_from_before_a_gap_covered(seen: Seen, classifier: PersonClassifier) -> None:
+    (keypoints := np.array(seen[0].keypoints))[WRIST, :3] = 30, 30, 1
+    found = fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)], [seen[0].with_landmarks_of(None)])
+    assert found.within((30, 30, 31, 31)) == FRINGE

@@ -1,4 +1,4 @@
-"""The network, from tokens and rough masks to the maps of `motionveil.networks.affinity`."""
+"""The network, from tokens and rough masks to the maps of `motionveil.analysis.poses.affinity`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from onnx import TensorProto, helper
 from torch import Tensor, nn
 from torch.nn import functional
 
-from motionveil.networks.affinity import KINDS, PARENTS
+from motionveil.analysis.poses.affinity import KINDS, PARENTS
 
 from ...encoder.graph import GraphWriter
 from ..contours_head import normalised_layer

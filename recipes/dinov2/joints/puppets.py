@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from motionveil import imaging
-from motionveil.networks.affinity import SKULL
+from motionveil.analysis.poses.affinity import SKULL
 from motionveil.networks.landmarks import Square
 from motionveil.rendering.inpainting import inpainted
 from motionveil.scene.keypoints import ANKLE, ELBOW, HIP, INDEX, KNEE, SHOULDER, WRIST

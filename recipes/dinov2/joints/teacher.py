@@ -10,8 +10,8 @@ import numpy as np
 
 from motionveil import imaging
 from motionveil.analysis.heads import FACE_JOINTS
+from motionveil.analysis.poses.affinity import SKULL
 from motionveil.analysis.squares import proposed_square
-from motionveil.networks.affinity import SKULL
 from motionveil.networks.landmarks import POSE_PIXELS, LandmarkEstimator, Pose, Square
 from motionveil.scene.keypoints import ELBOW, HIP, SHOULDER, reach_of
 

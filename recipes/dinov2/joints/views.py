@@ -9,8 +9,8 @@ import cv2
 import numpy as np
 
 from motionveil import imaging
-from motionveil.networks.affinity import JOINT_CELLS, JOINT_PIXELS, KINDS, PARENTS, SKULL
-from motionveil.networks.dinov2 import CONTOUR_CELLS
+from motionveil.analysis.poses.affinity import KINDS, PARENTS, SKULL
+from motionveil.networks.dinov2 import CONTOUR_CELLS, JOINT_CELLS, JOINT_PIXELS
 from motionveil.networks.landmarks import Square
 from motionveil.scene.keypoints import ELBOW
 

@@ -124,4 +124,12 @@ def with_landmarks_in(person: Detection, host: Detection, mask: Mask) -> Detecti
     has_head = host.head is not None and are_inside(host.head[None])
     keypoints, doubted = (host.keypoints, host.doubted) if has_keypoints else (None, None)
     head, turn = (host.head, host.turn) if has_head else (None, person.turn if host.head is None else None)
-    return replace(person, keypoints=keypoints, doubted=doubted, head=head, turn=turn, discarded=host.discarded)
+    return replace(
+        person,
+        keypoints=keypoints,
+        doubted=doubted,
+        head=head,
+        turn=turn,
+        discarded=host.discarded,
+        former_head=host.former_head,
+    )

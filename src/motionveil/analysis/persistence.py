@@ -52,6 +52,7 @@ from .plausibility import (
     share_beyond_bones,
     share_under,
     with_covered,
+    with_former_head,
     within_frame,
     without_joints,
 )
@@ -229,6 +230,11 @@ def _with_lasting_joints(track: Sequence[_Witness], index: int, cost: float) -> 
     is_outlier = max(each.evidence for each in track[index : index + 2]) <= _MISSED  # it agrees with neither neighbour
     lasts = holds([each.evidence * each.seconds for each in track], index, cost)
     if not lasts or is_outlier:
+        # Neighbours that were corrected may have agreed with it.
+        if any(each.person.discarded is not None for each in track[max(0, index - 1) : index + 2]):
+            person = with_former_head(
+                with_covered(person, person.keypoints, None, track[index].grid), person.head, track[index].grid
+            )
         return without_joints(person)
     if _is_flipped(track, index) or (person.head is not None and _is_headless(track, index)):  # may be right
         return with_covered(without_joints(person), person.keypoints, person.head, track[index].grid)

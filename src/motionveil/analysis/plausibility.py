@@ -155,6 +155,14 @@ def with_covered(
     return replace(both, cells=np.where(is_head, np.uint8(HEAD[-1]), both.cells))
 
 
+def with_former_head(person: Detection, head: Float32Array | None, grid: tuple[int, int]) -> Detection:
+    """Somebody who keeps a head that is given up covered. Unlike with `with_covered`, no limb there loses its name."""
+    if head is None or person.former_head is not None:
+        return person
+    disc = cv2.circle(np.zeros(grid, np.uint8), head[:2].astype(int).tolist(), round(1.4 * head[2]), FRINGE, cv2.FILLED)
+    return replace(united(person, cropped(disc, whole(grid), 0) or person), former_head=head)
+
+
 def corrected(person: Detection, keypoints: Float32Array, grid: tuple[int, int]) -> Detection:
     """Somebody with other keypoints (64, 4). Their former limbs stay covered."""
     if np.array_equal(keypoints, np.array(person.keypoints)):

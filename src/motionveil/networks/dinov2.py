@@ -10,7 +10,6 @@ from safetensors.numpy import load_file
 from .. import imaging
 from .._core.errors import OptionError
 from .._core.types import Float32Array, Mask, UInt8Array
-from .affinity import JOINT_CELLS, JOINT_PIXELS, KINDS
 from .engine import FileSource, InferenceNetwork, load_network
 from .probes import PROBE_PATCHES, PROBE_TOKENS, PROBES_PATH, Probe, features_of
 from .weights import ASSETS
@@ -24,6 +23,7 @@ HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", OWNERS_TOKENS[-1:]  # the 
 CONTOURS_PATH = ASSETS / "dinov2_contours.onnx"  # the outline of one person, from the same tokens and a rough mask
 JOINTS_PATH = ASSETS / "dinov2_joints.onnx"  # their joints, from `PEOPLE_TOKENS` and that mask
 CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * 8  # along a side of its crop, and of its masks
+JOINT_PIXELS, JOINT_CELLS, _HEATMAPS = 11 * PATCH, 11 * 4, 8  # the same for joints, and their kinds
 
 
 class PersonMaps(NamedTuple):
@@ -88,10 +88,10 @@ class PersonClassifier:
         return self._contours(*tokens, guide[None])[0][0, ..., 0], self._maps(tokens)
 
     def joints(self, crop: UInt8Array, masks: Mask) -> Float32Array:
-        """The maps (44, 44, 22) of one person: heatmaps from 0 to 1, and fields. See `affinity` and `contour`."""
+        """The maps (44, 44, 22) of one person: heatmaps from 0 to 1, and fields. See `poses.affinity` and `contour`."""
         tokens = self._trunk((image := imaging.resize_image(crop, (JOINT_PIXELS,) * 2))[None])[-len(PEOPLE_TOKENS) :]
         guide = np.dstack([imaging.resize_image(each, (JOINT_CELLS,) * 2) for each in (image, masks * np.uint8(255))])
-        logits, fields = np.split(self._joints(*tokens, guide[None] / np.float32(255))[0][0], [len(KINDS)], 2)
+        logits, fields = np.split(self._joints(*tokens, guide[None] / np.float32(255))[0][0], [_HEATMAPS], 2)
         return np.dstack([0.5 + 0.5 * np.tanh(logits / 2), fields])
 
     def probe(self, name: Probe, crop: UInt8Array) -> list[float]:

@@ -68,7 +68,8 @@ def protected(people: Iterable[Subject], objects: Mask, margin: float, *, is_giv
             parts = tuple(range(1, FRINGE + 1)) if is_taken else parts
             # What is probably nobody, and only assumed to be there, gives way to an object that is seen.
             cells |= cells_of([view], grid, parts if view.number or not view.is_assumed else HEAD, margin)
-        if heads := [each for each in (person.head(), *(view.head for view in person.views)) if each is not None]:
+        known = (each for view in person.views for each in (view.head, view.former_head))
+        if heads := [each for each in (person.head(), *known) if each is not None]:
             path, radius = np.rint([*heads, heads[0]])[:, :2].astype(np.int32), max(each[2] for each in heads)
             cv2.polylines(cells.view(np.uint8), [path], False, 1, min(9_999, int(2.8 * radius) + 3))
     return cells

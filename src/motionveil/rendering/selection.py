@@ -264,9 +264,10 @@ class Selection:
         if len(parts) < len(BODY_PARTS):  # landmarks add to single parts
             sides = (each for person in people if "hand" in self.labels for each in person.from_either_side())
             former = (each for person in people if {*parts} - {*HEAD} for each in person.as_discarded())
+            heads = (each for person in people for each in person.with_former_head())
             moving = (each for person in people if len(person.views) > 1 for each in person.with_doubted())
             straight = (replace(each, swings=False) for each in moving if {"hand", "arm"} & {*self.labels})
-            possible += _silhouettes(chain(sides, former, straight), grid, parts)
+            possible += _silhouettes(chain(sides, former, heads, straight), grid, parts)
             covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in possible), grid, parts, margin)
         for each in possible:
             cover_landmarks(covered, each)

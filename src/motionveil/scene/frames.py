@@ -76,6 +76,12 @@ class Subject:
         for pose in (pose for view in self.views if view.discarded is not None for pose in view.discarded):
             yield self._undrawn_with([_nearest_pose(view, pose) for view in self.views])
 
+    def with_former_head(self) -> Iterator[Subject]:
+        """Yield a copy that is not drawn with the head that was given up, if there is one."""
+        if any(view.former_head is not None for view in self.views):
+            pairs = ((view, view.head if view.former_head is None else view.former_head) for view in self.views)
+            yield replace(self, views=[replace(view, head=head, number=0) for view, head in pairs])
+
     def _undrawn_with(self, keypoints: Sequence[Float32Array | None]) -> Subject:
         pairs = zip(self.views, keypoints, strict=True)
         views = [replace(view, keypoints=view.keypoints if new is None else new, number=0) for view, new in pairs]

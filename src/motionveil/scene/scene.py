@@ -27,7 +27,7 @@ UNDRAWN, UNSEEN = 16, 32
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
 """The values of the cells of a head."""
 _GRID_SIDE = 360
-_LANDMARKS = "keypoints", "head", "doubted", "turn", "discarded"
+_LANDMARKS = "keypoints", "head", "doubted", "turn", "discarded", "former_head"
 
 Box = tuple[int, int, int, int]  # left, top, right and bottom; the last two are exclusive
 
@@ -62,6 +62,7 @@ class Detection:
         turn: (3,) float32, which way DINOv2 sees the head facing; the shorter, the less certain. See `Head`.
         discarded: (n, 64, 4) float32, further keypoints that were given up. Their limbs lie in the fringe, which has no
             parts, so these say what to cover if only hands, arms or legs are hidden.
+        former_head: Like `head`, one that was given up. It is covered if heads are hidden.
         poles: (n, 4, 2) float32, the corners of poles that they pass behind. Their figure is not drawn there.
     """
 
@@ -83,6 +84,7 @@ class Detection:
     doubted: Float32Array | None = field(default=None, repr=False)
     turn: Float32Array | None = field(default=None, repr=False)
     discarded: Float32Array | None = field(default=None, repr=False)
+    former_head: Float32Array | None = field(default=None, repr=False)
     poles: Float32Array | None = field(default=None, repr=False)
 
     @property

@@ -11,8 +11,8 @@ from heapq import nlargest
 
 import numpy as np
 
-from ..._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
-from ...networks.affinity import JOINT_PIXELS, SKULL
+from ..._core.types import Float32Array, Mask, UInt8Array
+from ...networks.dinov2 import JOINT_PIXELS
 from ...scene.keypoints import (
     BODY,
     ELBOW,
@@ -23,15 +23,16 @@ from ...scene.keypoints import (
     Head,
     reach_of,
 )
+from ...scene.motion import step_between
 from ...scene.scene import HEAD, PERSON, Detection, Keyframe
 from ..bodies import Trace
 from ..contours import masks_in
 from ..heads import radius_of_head, with_head
 from ..landmarks import Finder, with_more_hands
-from ..plausibility import has_face, has_loose_head, may_lose_head, share_under, with_covered
+from ..plausibility import has_face, has_loose_head, with_covered, with_former_head
 from ..squares import pieces_of, square_of_silhouette
 from ..verification import Prober, with_turn
-from .adoption import with_former
+from .affinity import SKULL
 from .grafting import with_mapped_limbs
 from .looks import is_inside
 from .parsing import JointMaps, Trunk, as_rows, heading, trunk_in
@@ -41,7 +42,8 @@ _ROOM = 3  # cells by which that look is wider than usual
 _CLOSE_UP = 0.12  # radius of a head, relative to that look, from which too little of a body is in it
 _MEMORY = 3.0  # seconds for which joints or a face prove that a track is a person
 _TRUNK, _ASTRAY = 0.48, 0.62  # least support of a trunk, and the share of it below which another is misplaced
-_HAND = 1 + BODY_PARTS.index("hand")
+_SAME = 0.8  # distance up to which two heads are one, in their radii
+_GAP = 0.7  # seconds for which lost limbs stay covered, as they would if the gap were bridged
 Mapper = Callable[[UInt8Array, Mask], Float32Array]  # see `PersonClassifier.joints`
 
 
@@ -52,18 +54,21 @@ class Fusion:
     """
 
     def __init__(self, mapper: Mapper, probe: Prober) -> None:
-        self._mapper, self._probe, self._proven = mapper, probe, dict[int, float]()
+        self._mapper, self._probe, self._proven = mapper, probe, dict[int, tuple[float, Detection]]()
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
         people, now = [*keyframe.detections], keyframe.time
-        self._proven = {track: time for track, time in self._proven.items() if now - time < _MEMORY}
-        self._proven |= {
-            each.track: now for each in people if has_face(each) or (each.has_joints and each.head is not None)
-        }
+        self._proven = {track: each for track, each in self._proven.items() if now - each[0] < _MEMORY}
+        proven = (each for each in people if has_face(each) or (each.has_joints and each.head is not None))
+        self._proven |= {each.track: (now, each) for each in proven}
         chosen = (each for each in people if each.track in self._proven and _shows_body(each))
         for person in nlargest(_MOST, chosen, lambda each: each.cells.size):
             others = [each for each in people if each is not person and each.label == PERSON]
-            found = self._fused(person, others, finder)
+            found, (time, last) = self._fused(person, others, finder), self._proven[person.track]
+            if found.has_joints and last.has_joints and not person.has_joints and now - time < _GAP:
+                moved = np.array(last.keypoints) + np.pad(step_between(last, person), (0, 2))
+                moved[BODY.stop :] = 0
+                found = with_covered(found, moved, None, finder.grid)
             people[people.index(person)] = found if found.head is person.head else with_turn(found, self._probe, finder)
         return replace(keyframe, detections=tuple(people))
 
@@ -87,32 +92,39 @@ def _shows_body(person: Detection) -> bool:
 def with_mapped_joints(
     person: Detection, others: Sequence[Detection], maps: JointMaps, grid: tuple[int, int]
 ) -> Detection:
-    """Somebody with a new body, if they have none or a misplaced one; or else with corrected limbs."""
+    """Somebody with a new body, if they have none or a misplaced one; or else with corrected limbs and head."""
     support = _support(maps, trunk := trunk_in(maps))
+    is_clear = support >= _TRUNK and is_inside(as_rows(np.array([trunk.skull])), grid).all()
     if person.has_joints:
         points = (own := np.array(person.keypoints))[:, :2] @ (1, 1j)
         if _support(maps, Trunk(trunk.skull, points[:ELBOW], points[HIP:KNEE])) > _ASTRAY * support:
-            if np.array_equal(keypoints := with_mapped_limbs(person, others, maps, grid), own):
-                return person
-            has_moved = not np.array_equal(keypoints[:, :2], own[:, :2])
-            return replace(with_covered(person, own, None, grid) if has_moved else person, keypoints=keypoints)
-    if support < _TRUNK or not is_inside(as_rows(np.array([trunk.skull])), grid).all():
+            keypoints = with_mapped_limbs(person, others, maps, grid)
+            person = person if np.array_equal(keypoints[:, :2], own[:, :2]) else with_covered(person, own, None, grid)
+            person = person if np.array_equal(keypoints, own) else replace(person, keypoints=keypoints)
+            return (is_clear and _with_skull(person, trunk, others, grid)) or person
+    if not is_clear:
         return person
     keypoints = with_mapped_limbs(replace(person, keypoints=_body_of(trunk)), others, maps, grid)
     found = with_more_hands(replace(person, keypoints=keypoints, doubted=None), person.hands, grid[1])
-    head = _head_of(trunk, reach_of(keypoints), len(next(pieces_of(person, HEAD), ())))
-    if person.head is None or np.hypot(*(person.head - head)[:2]) > max(head[2], person.head[2]):
-        if not _may_move_head(person, grid):
-            return person
-        found = replace(with_covered(found, None, with_head(person).head, grid), head=head, turn=None)
-    is_theirs = not has_loose_head(found) and Trace(0, keypoints[BODY]).is_lost(others)
-    return with_former(found, person, grid) if is_theirs else person
+    for former in (person.keypoints, person.doubted):
+        found = with_covered(found, former, None, grid)
+    return (Trace(0, keypoints[BODY]).is_lost(others) and _with_skull(found, trunk, others, grid)) or person
 
 
-def _may_move_head(person: Detection, grid: tuple[int, int]) -> bool:
-    """Whether its former place would stay covered as a head, and no hand there would lose its name."""
-    head = with_head(person).head
-    return may_lose_head(person, grid) and (head is None or not share_under(Head(*head.tolist()), person, [_HAND]))
+def _with_skull(
+    person: Detection, trunk: Trunk, others: Sequence[Detection], grid: tuple[int, int]
+) -> Detection | None:
+    """Somebody whose head is that of a trunk; None if their face is elsewhere, or that head is a neighbour's."""
+    head = _head_of(trunk, reach_of(np.array(person.keypoints)), len(next(pieces_of(person, HEAD), ())))
+
+    def has_it(each: Detection) -> bool:
+        return each.head is not None and bool(np.hypot(*(each.head - head)[:2]) < _SAME * max(head[2], each.head[2]))
+
+    if not has_it(person):
+        if has_face(person) or any(map(has_it, others)):
+            return None
+        person = replace(with_former_head(person, person.head, grid), head=head, turn=None)
+    return None if has_loose_head(person) else person
 
 
 def _support(maps: JointMaps, trunk: Trunk) -> float:
@@ -136,10 +148,10 @@ def _body_of(trunk: Trunk) -> Float32Array:
 
 
 def _head_of(trunk: Trunk, reach: float, area: int) -> Float32Array:
-    """A head whose turn is unknown. area: its cells."""
+    """A head whose turn is left to `turned`. area: its cells."""
     down, radius = (
         heading(0.8 * trunk.shoulders.mean() + 0.2 * trunk.hips.mean() - trunk.skull),
         radius_of_head(reach, area),
     )
     centre = trunk.skull - 0.1 * radius * down
-    return np.array(Head(centre.real, centre.imag, radius, down.real, down.imag, 0, 0, -1, eyes=-1), np.float32)
+    return np.array(Head(centre.real, centre.imag, radius, down.real, down.imag, 0, 0, 0), np.float32)

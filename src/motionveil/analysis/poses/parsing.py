@@ -10,9 +10,9 @@ import numpy as np
 import numpy.typing as npt
 
 from ..._core.types import Float32Array
-from ...networks.affinity import KINDS, PARENTS, SKULL
 from ...networks.landmarks import Square
 from ...scene.keypoints import ANKLE, HIP, KNEE, SHOULDER
+from .affinity import KINDS, PARENTS, SKULL
 
 Points = npt.NDArray[np.complexfloating[Any, Any]]
 _PEAKS = 4  # of each heatmap that are tried

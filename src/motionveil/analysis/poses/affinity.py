@@ -5,7 +5,7 @@ Each kind of joint has a heatmap, and each kind of bone a part affinity field (C
 
 from __future__ import annotations
 
-from ..scene.keypoints import ANKLE, ELBOW, HIP, KNEE, SHOULDER, TOE, WRIST
+from ...scene.keypoints import ANKLE, ELBOW, HIP, KNEE, SHOULDER, TOE, WRIST
 
 SKULL = 22
 """The index of the middle of the head, if it follows the joints of a body once for each side."""
@@ -13,4 +13,3 @@ KINDS = (SHOULDER, ELBOW, WRIST, HIP, KNEE, ANKLE, TOE, SKULL)
 """The joints that have a heatmap."""
 PARENTS = {SHOULDER: SKULL, ELBOW: SHOULDER, WRIST: ELBOW, HIP: SHOULDER, KNEE: HIP, ANKLE: KNEE, TOE: ANKLE}
 """The bones that have a field, in the same order. It points away from the parent."""
-JOINT_PIXELS, JOINT_CELLS = 154, 44  # along a side of a crop, and of its maps
