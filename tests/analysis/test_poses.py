@@ -15,12 +15,25 @@ from motionveil.analysis.poses import SecondLook
 from motionveil.analysis.poses.adoption import completed_by, with_former
 from motionveil.analysis.poses.cutouts import cut_out, lacks_pose
 from motionveil.analysis.poses.fusion import Fusion
+from motionveil.analysis.poses.grafting import with_limbs_of
 from motionveil.analysis.poses.looks import JOINTS, SIDE, look_at
 from motionveil.analysis.poses.truncation import Continuation
 from motionveil.analysis.squares import square_of_body
 from motionveil.networks.dinov2 import PersonClassifier
 from motionveil.networks.landmarks import LandmarkEstimator
-from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, KNEE, VISIBLE, WRIST, reach_of, with_sides_of
+from motionveil.scene.keypoints import (
+    ANKLE,
+    BODY,
+    ELBOW,
+    HANDS,
+    HIP,
+    KNEE,
+    VISIBLE,
+    WRIST,
+    mirrored,
+    reach_of,
+    with_sides_of,
+)
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, whole
 
 Seen = tuple[Detection, Finder]
@@ -238,3 +251,13 @@ def test_fusion_keeps_the_limbs_from_before_a_gap_covered(seen: Seen, classifier
     (keypoints := np.array(seen[0].keypoints))[WRIST, :3] = 30, 30, 1
     found = fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)], [seen[0].with_landmarks_of(None)])
     assert found.within((30, 30, 31, 31)) == FRINGE
+
+
+@pytest.mark.parametrize(("shift", "is_kept"), [(0.3, True), (1.2, False)])
+def test_a_new_body_keeps_a_former_arm_that_fits_its_shoulder(seen: Seen, shift: float, is_kept: bool) -> None:
+    former, new = np.array(seen[0].keypoints), np.array(seen[0].keypoints)
+    new[BODY, 1] += shift * reach_of(former)
+    new[WRIST, 2] = 0
+    found = with_limbs_of(new, mirrored(former))
+    assert np.array_equal(found[WRIST, :3], (former if is_kept else new)[WRIST, :3])
+    assert np.array_equal(found[WRIST + 1], new[WRIST + 1])

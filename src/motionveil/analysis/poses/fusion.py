@@ -11,7 +11,7 @@ from heapq import nlargest
 
 import numpy as np
 
-from ..._core.types import Float32Array, Mask, UInt8Array
+from ..._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ...networks.dinov2 import JOINT_PIXELS
 from ...scene.keypoints import (
     BODY,
@@ -19,7 +19,9 @@ from ...scene.keypoints import (
     HIP,
     KEYPOINTS,
     KNEE,
+    LIMBS,
     SHOULDER,
+    VISIBLE,
     Head,
     reach_of,
 )
@@ -29,11 +31,11 @@ from ..bodies import Trace
 from ..contours import masks_in
 from ..heads import radius_of_head, with_head
 from ..landmarks import Finder, with_more_hands
-from ..plausibility import has_face, has_loose_head, with_covered, with_former_head
+from ..plausibility import has_face, has_loose_head, share_beyond_bones, with_covered, with_former_head
 from ..squares import pieces_of, square_of_silhouette
 from ..verification import Prober, with_turn
 from .affinity import SKULL
-from .grafting import with_mapped_limbs
+from .grafting import with_limbs_of, with_mapped_limbs
 from .looks import is_inside
 from .parsing import JointMaps, Trunk, as_rows, heading, trunk_in
 
@@ -43,7 +45,9 @@ _CLOSE_UP = 0.12  # radius of a head, relative to that look, from which too litt
 _MEMORY = 3.0  # seconds for which joints or a face prove that a track is a person
 _TRUNK, _ASTRAY = 0.48, 0.62  # least support of a trunk, and the share of it below which another is misplaced
 _SAME = 0.8  # distance up to which two heads are one, in their radii
-_GAP = 0.7  # seconds for which lost limbs stay covered, as they would if the gap were bridged
+_IN_VIEW, _UNEXPLAINED = 0.6, 0.22  # the least share of a trunk, and the largest of a torso; see `_fits`
+_GAP = 0.7  # seconds for which lost limbs last, as they would if the gap were bridged
+_TORSO = 1 + BODY_PARTS.index("torso")
 Mapper = Callable[[UInt8Array, Mask], Float32Array]  # see `PersonClassifier.joints`
 
 
@@ -68,7 +72,10 @@ class Fusion:
             if found.has_joints and last.has_joints and not person.has_joints and now - time < _GAP:
                 moved = np.array(last.keypoints) + np.pad(step_between(last, person), (0, 2))
                 moved[BODY.stop :] = 0
-                found = with_covered(found, moved, None, finder.grid)
+                found = replace(
+                    with_covered(found, moved, None, finder.grid),
+                    keypoints=with_limbs_of(np.array(found.keypoints), moved),
+                )
             people[people.index(person)] = found if found.head is person.head else with_turn(found, self._probe, finder)
         return replace(keyframe, detections=tuple(people))
 
@@ -105,10 +112,21 @@ def with_mapped_joints(
     if not is_clear:
         return person
     keypoints = with_mapped_limbs(replace(person, keypoints=_body_of(trunk)), others, maps, grid)
+    if all(keypoints[limb[1], 2] < VISIBLE for limb in LIMBS):  # a bare trunk would vote against the limbs of its track
+        return person
+    keypoints = with_limbs_of(keypoints, np.array(person.keypoints)) if person.has_joints else keypoints
     found = with_more_hands(replace(person, keypoints=keypoints, doubted=None), person.hands, grid[1])
     for former in (person.keypoints, person.doubted):
         found = with_covered(found, former, None, grid)
-    return (Trace(0, keypoints[BODY]).is_lost(others) and _with_skull(found, trunk, others, grid)) or person
+    is_theirs = _fits(found, trunk) and Trace(0, keypoints[BODY]).is_lost(others)
+    return (is_theirs and _with_skull(found, trunk, others, grid)) or person
+
+
+def _fits(person: Detection, trunk: Trunk) -> bool:
+    """Whether most of a new trunk is in view, and explains somebody's torso. Otherwise, it jumps about."""
+    cells = as_rows(np.linspace(trunk.shoulders, trunk.hips, 6).ravel()).astype(int).tolist()
+    in_view = np.mean([person.silhouette_in((x - 1, y - 1, x + 2, y + 2)).any() for x, y in cells])
+    return bool(in_view > _IN_VIEW) and share_beyond_bones(person, [_TORSO]) < _UNEXPLAINED
 
 
 def _with_skull(

@@ -7,14 +7,17 @@ from collections.abc import Sequence
 import numpy as np
 
 from ..._core.types import Float32Array
-from ...scene.keypoints import BODY, CLEAR, HANDS, HIP, PINKY, SHOULDER, TOE, VISIBLE, WRIST, reach_of
+from ...scene.keypoints import BODY, CLEAR, HANDS, HIP, PINKY, SHOULDER, TOE, VISIBLE, reach_of
 from ...scene.scene import Detection
+from ..bodies import GROWTH
 from .looks import is_inside
 from .parsing import JointMaps, Points, as_rows, heading, limbs_in, side_by_side
 
-_HINT, _LIMB, _ELSEWHERE = 0.04, 0.26, 0.38  # least support of a limb: as a guess, to be seen, and to replace another
+_HINT, _LIMB, _ELSEWHERE = 0.04, 0.27, 0.4  # least support of a limb: as a guess, to be seen, and to replace another
 _LEAD = 0.22  # by which it must exceed that of a limb that the pose network has seen
 _NEAR = {SHOULDER: 0.6, HIP: 0.45}  # distances up to which both networks mean the same arm or leg
+_FAINTLY = 0.35  # the same if the pose network has hardly seen it
+_JOINED = 0.7  # the same for a shoulder or a hip
 _PROFILE = 0.6  # width of the shoulders below which the far arm is mostly hidden
 _HAND = 0.28 + 0.05j, 0.28 - 0.05j, 0.2 - 0.08j  # little finger, index and thumb from the wrist, along the forearm
 _FEET = 0.3, 0.42, 0.55  # distances from an ankle at which its toes are looked for
@@ -34,19 +37,45 @@ def with_mapped_limbs(
         limbs, support = limbs_in(maps, root, old, leads, reach)
         if root == HIP and not is_known.any():
             support, limbs = maps.support(root, limbs), side_by_side(maps, limbs, reach)
-        is_elsewhere = is_known & (abs(limbs - old).max(1) > _NEAR[root] * reach)
+        is_elsewhere = is_known & (abs(limbs - old).max(1) > np.where(is_seen, _NEAR[root], _FAINTLY) * reach)
         clarity = np.cbrt(support[:, 0] * support[:, 1] ** 2) * ~is_fixed
-        is_clear = (clarity > np.where(is_elsewhere, _ELSEWHERE, _LIMB)) & is_inside(as_rows(limbs[:, 2]), grid)
+        is_clear = (clarity > np.where(is_seen, _ELSEWHERE, _LIMB)) & (limbs[:, 2].imag < grid[0])
         for side in np.lexsort((-clarity, ~is_seen)).tolist():
             rest, is_taken = keypoints[root + 2 + side : stop : 2], is_clear[side] and (is_elsewhere | ~is_seen)[side]
             if root == SHOULDER and _is_echo(limbs[side], keypoints[1 - side : PINKY : 2], reach):
                 continue
-            is_taken = is_taken and (root == HIP or _has_own_hand(limbs[side], person, others, reach))
+            if _is_theirs(limbs[side, 2], root, others, reach):
+                continue
+            is_taken = is_taken and (root == HIP or _shows_hand(limbs[side], person, reach))
             # The silhouette or the track may yet confirm a guess.
             if (is_taken and is_elsewhere[side]) or (clarity[side] > _HINT and not is_known[side]):
                 rest[:, :2], rest[:, 3] = as_rows(_with_ends(limbs[side, 1:], root, maps, reach)), joints[side, 0, 3]
                 rest[0, 2] = max(rest[0, 2], CLEAR * (support[side, 0] > _LIMB))
             rest[:, 2] = rest[:, 2].clip(CLEAR * is_taken)
+    return keypoints
+
+
+def with_limbs_of(own: Float32Array, former: Float32Array) -> Float32Array:
+    """New keypoints (64, 4) with the former limbs that they lack, where these fit. DINOv2 misses many."""
+    keypoints, reach = own.copy(), reach_of(own)
+    if not 1 / GROWTH < reach_of(former) / reach < GROWTH:
+        return own
+    for root, stop in (SHOULDER, HIP), (HIP, BODY.stop):
+        new, old = (each[root : root + 2, :2] @ (1, 1j) for each in (own, former))
+        swap = int(abs(new - old[::-1]).sum() < abs(new - old).sum())
+        for side in (0, 1):
+            limb, mine, other = (
+                former[root + (side ^ swap) : stop : 2],
+                keypoints[root + side : stop : 2],
+                own[root + 5 - side],
+            )
+            is_double = other[2] >= VISIBLE and np.hypot(*(other - limb[2])[:2]) < _NEAR[root] * reach
+            if (
+                mine[2, 2] < VISIBLE <= limb[2, 2]
+                and not is_double
+                and np.hypot(*(mine - limb)[0, :2]) < _JOINED * reach
+            ):
+                mine[1:] = limb[1:] - (0, 0, 0, limb[0, 3])
     return keypoints
 
 
@@ -56,13 +85,16 @@ def _is_echo(arm: Points, other: Float32Array, reach: float) -> bool:
     return bool(other[2, 2] >= VISIBLE and min(shoulders, elbows) < _PROFILE)
 
 
-def _has_own_hand(arm: Points, person: Detection, others: Sequence[Detection], reach: float) -> bool:
-    """Whether an arm (3,) ends on somebody, and not in a neighbour's hand. DINOv2 also shows what is under a table."""
-    wrists = (wrist for each in others if each.keypoints is not None for wrist in each.keypoints[WRIST:PINKY])
-    if any(each[2] >= VISIBLE and abs(complex(*each[:2]) - arm[2]) < _NEAR[SHOULDER] * reach for each in wrists):
-        return False
+def _is_theirs(end: complex, root: int, others: Sequence[Detection], reach: float) -> bool:
+    """Whether the end of a limb from a shoulder or a hip is at the wrist or the ankle of a neighbour."""
+    ends = (joint for each in others if each.keypoints is not None for joint in each.keypoints[root + 4 : root + 6])
+    return any(each[2] >= VISIBLE and abs(complex(*each[:2]) - end) < _NEAR[root] * reach for each in ends)
+
+
+def _shows_hand(arm: Points, person: Detection, reach: float) -> bool:
+    """Whether an arm (3,) ends on somebody's silhouette. DINOv2 also guesses what is under a table."""
     knuckles, room = arm[2] + _HAND[0].real * reach * heading(arm[2] - arm[1]), max(1, round(0.1 * reach))
-    x, y = round(knuckles.real), round(knuckles.imag)
+    x, y = round(knuckles.real), max(0, round(knuckles.imag))  # a raised hand may be above the frame
     return bool(person.silhouette_in((x - room, y - room, x + room + 1, y + room + 1)).any())
 
 
