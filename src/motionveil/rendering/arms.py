@@ -9,12 +9,12 @@ import numpy as np
 
 from .._core.types import Float32Array, UInt8Array
 from ..imaging import components, dilate
-from ..scene.keypoints import FINGERS
+from ..scene.keypoints import FINGERS, direction
 from .cloth import Cloth
 from .forearms import Forearm
 from .hands import as_points, tubes_of
 from .heads import SKIN
-from .layers import Colour, Layer, Stroke, Window, behind, direction
+from .layers import Colour, Layer, Stroke, Window, behind
 from .posture import Side
 from .tubes import Ball, Tube, outline, solid
 

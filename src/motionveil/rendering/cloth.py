@@ -10,9 +10,10 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
+from ..scene.keypoints import direction
 from ..scene.motion import warped
 from ..scene.scene import has_values
-from .layers import Window, blurred, direction, lit, slopes
+from .layers import Window, blurred, lit, slopes
 from .posture import posture_of
 
 _SIDE = 256  # of the periodic texture, in pixels; it spans twice the size of a person

@@ -14,6 +14,7 @@ import numpy as np
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.keypoints import (
     Head,
+    direction,
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
@@ -28,7 +29,6 @@ from .layers import (
     Window,
     behind,
     blurred,
-    direction,
     inflated,
     lit,
     on_skin,

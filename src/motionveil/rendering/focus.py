@@ -11,11 +11,11 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.keypoints import BODY, VISIBLE, Head
+from ..scene.keypoints import BODY, VISIBLE, Head, direction
 from ..scene.motion import flow_at, warped
 from ..scene.scene import intersection
 from .forearms import is_lone_hand, shows_fingers
-from .layers import Layer, Stroke, Window, behind_poles, blurred, direction, lay, shaded
+from .layers import Layer, Stroke, Window, behind_poles, blurred, lay, shaded
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little

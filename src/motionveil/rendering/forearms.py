@@ -9,9 +9,8 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette
-from ..scene.keypoints import BODY, VISIBLE, size_of_hand
+from ..scene.keypoints import BODY, VISIBLE, direction, size_of_hand
 from ..scene.scene import has_values
-from .layers import direction
 from .posture import posture_of
 
 _HAND, _ARM = (1 + BODY_PARTS.index(name) for name in ("hand", "arm"))

@@ -8,8 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import FINGERS, size_of_hand
-from .layers import direction
+from ..scene.keypoints import FINGERS, direction, size_of_hand
 from .tubes import Ball, Tube
 
 _THUMB = 0.55  # greatest distance of a thumb from the axis of a mitten, relative to the length of its palm

@@ -10,8 +10,8 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, UInt8Array
-from ..scene.keypoints import Head, unit
-from .layers import Colour, Layer, Window, blurred, direction, lit, on_skin
+from ..scene.keypoints import Head, direction, unit
+from .layers import Colour, Layer, Window, blurred, lit, on_skin
 
 SKIN, HAIR = (198, 154, 130), (58, 46, 42)
 TALL = 1.25

@@ -98,11 +98,6 @@ class Layer(NamedTuple):
     fading: Float32Array | None = None
 
 
-def direction(vector: complex) -> complex:
-    """A vector scaled to length 1; downwards if it is 0."""
-    return vector / abs(vector) if vector else 1j
-
-
 def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
     """Draw a layer into a picture (H, W, 3), or (H, W, 4) with premultiplied alpha, with `scale` pixels per cell."""
     zoom, corner = scale / layer.window.scale, (layer.window.origin + 0.5 + 0.5j) * scale - 0.5 - 0.5j

@@ -9,10 +9,10 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import components, dilate, distance_transform
-from ..scene.keypoints import UPPER_ARM, Head
+from ..scene.keypoints import UPPER_ARM, Head, direction
 from ..scene.motion import grown
 from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
-from .layers import Stroke, Window, blurred, direction
+from .layers import Stroke, Window, blurred
 from .posture import LEG_RADII, posture_of
 
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))

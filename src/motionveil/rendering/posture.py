@@ -26,10 +26,11 @@ from ..scene.keypoints import (
     VISIBLE,
     WRIST,
     Head,
+    direction,
     reach_of,
 )
 from .hands import Mitten, as_points
-from .layers import Colour, Stroke, direction
+from .layers import Colour, Stroke
 
 LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 _TOE_CAP, _SIDEWAYS = (

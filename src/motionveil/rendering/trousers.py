@@ -9,8 +9,9 @@ import numpy as np
 
 from .._core.types import UInt8Array
 from ..imaging import distance_transform
+from ..scene.keypoints import direction
 from .cloth import Waist
-from .layers import Colour, Stroke, Window, blurred, direction
+from .layers import Colour, Stroke, Window, blurred
 
 _BOTH = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
 # Lengths are relative to the root of the area of a silhouette. Limits come in pairs, so that nothing appears at once.

@@ -10,7 +10,8 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array
-from .layers import Colour, Layer, Stroke, Window, blurred, direction, lit, on_skin
+from ..scene.keypoints import direction
+from .layers import Colour, Layer, Stroke, Window, blurred, lit, on_skin
 
 _EDGE = 3.0  # see `Layer.edge`
 _CREVICE = 0.6  # darkness of the deepest crevice

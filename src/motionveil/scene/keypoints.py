@@ -69,6 +69,11 @@ def unit(vector: Float32Array) -> Float32Array:
     return np.asarray(vector / (np.linalg.norm(vector) + 1e-6), np.float32)
 
 
+def direction(vector: complex) -> complex:
+    """A vector scaled to length 1; downwards if it is 0."""
+    return vector / abs(vector) if vector else 1j
+
+
 def reach_of(keypoints: Float32Array) -> float:
     """The length of an upper arm in cells, from whichever bones of (n, 4) keypoints are least foreshortened."""
     bones = (SHOULDER, SHOULDER + 1, 0.8), (SHOULDER, ELBOW, 0.9), (SHOULDER + 1, ELBOW + 1, 0.9), (SHOULDER, HIP, 0.52)

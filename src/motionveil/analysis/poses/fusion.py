@@ -23,6 +23,7 @@ from ...scene.keypoints import (
     SHOULDER,
     VISIBLE,
     Head,
+    direction,
     reach_of,
 )
 from ...scene.motion import step_between
@@ -37,7 +38,7 @@ from ..verification import Prober, with_turn
 from .affinity import SKULL
 from .grafting import with_limbs_of, with_mapped_limbs
 from .looks import is_inside
-from .parsing import JointMaps, Trunk, as_rows, heading, trunk_in
+from .parsing import JointMaps, Trunk, as_rows, trunk_in
 
 _MOST, _CELLS = 24, 40  # people in a frame who get a look, the largest first; and their least area
 _ROOM = 3  # cells by which that look is wider than usual
@@ -168,7 +169,7 @@ def _body_of(trunk: Trunk) -> Float32Array:
 def _head_of(trunk: Trunk, reach: float, area: int) -> Float32Array:
     """A head whose turn is left to `turned`. area: its cells."""
     down, radius = (
-        heading(0.8 * trunk.shoulders.mean() + 0.2 * trunk.hips.mean() - trunk.skull),
+        direction(0.8 * trunk.shoulders.mean() + 0.2 * trunk.hips.mean() - trunk.skull),
         radius_of_head(reach, area),
     )
     centre = trunk.skull - 0.1 * radius * down

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 import numpy as np
 
 from ..._core.types import Float32Array
-from ...scene.keypoints import BODY, CLEAR, HANDS, HIP, PINKY, SHOULDER, TOE, VISIBLE, reach_of
+from ...scene.keypoints import BODY, CLEAR, HANDS, HIP, PINKY, SHOULDER, TOE, VISIBLE, direction, reach_of
 from ...scene.scene import Detection
 from ..bodies import GROWTH
 from .looks import is_inside
-from .parsing import JointMaps, Points, as_rows, heading, limbs_in, side_by_side
+from .parsing import JointMaps, Points, as_rows, limbs_in, side_by_side
 
 _HINT, _LIMB, _ELSEWHERE = 0.04, 0.27, 0.4  # least support of a limb: as a guess, to be seen, and to replace another
 _LEAD = 0.22  # by which it must exceed that of a limb that the pose network has seen
@@ -93,14 +93,14 @@ def _is_theirs(end: complex, root: int, others: Sequence[Detection], reach: floa
 
 def _shows_hand(arm: Points, person: Detection, reach: float) -> bool:
     """Whether an arm (3,) ends on somebody's silhouette. DINOv2 also guesses what is under a table."""
-    knuckles, room = arm[2] + _HAND[0].real * reach * heading(arm[2] - arm[1]), max(1, round(0.1 * reach))
+    knuckles, room = arm[2] + _HAND[0].real * reach * direction(arm[2] - arm[1]), max(1, round(0.1 * reach))
     x, y = round(knuckles.real), max(0, round(knuckles.imag))  # a raised hand may be above the frame
     return bool(person.silhouette_in((x - room, y - room, x + room + 1, y + room + 1)).any())
 
 
 def _with_ends(bone: Points, root: int, maps: JointMaps, reach: float) -> Points:
     """A forearm (2,) followed by the joints of its hand, or a shin by heel and toe."""
-    end, onwards = bone[1], reach * heading(bone[1] - bone[0])
+    end, onwards = bone[1], reach * direction(bone[1] - bone[0])
     if root == SHOULDER:
         return np.asarray(np.r_[bone, end + onwards * np.array(_HAND)])
     toes = end + onwards * np.outer(_FEET, np.exp(1j * np.linspace(-1.9, 1.9, 15))).ravel()

@@ -11,7 +11,7 @@ import numpy.typing as npt
 
 from ..._core.types import Float32Array
 from ...networks.landmarks import Square
-from ...scene.keypoints import ANKLE, HIP, KNEE, SHOULDER
+from ...scene.keypoints import ANKLE, HIP, KNEE, SHOULDER, direction
 from .affinity import KINDS, PARENTS, SKULL
 
 Points = npt.NDArray[np.complexfloating[Any, Any]]
@@ -90,11 +90,6 @@ class Trunk(NamedTuple):
     hips: Points
 
 
-def heading(vector: complex) -> complex:
-    """The unit vector with the same angle."""
-    return complex(np.exp(1j * np.angle(vector)))
-
-
 def as_rows(points: Points) -> Float32Array:
     """Points (n,) as x and y (n, 2)."""
     return np.column_stack([points.real, points.imag]).astype(np.float32)
@@ -106,7 +101,7 @@ def trunk_in(maps: JointMaps) -> Trunk:
     scores = maps.heat(SKULL, skulls) * maps.heat(SHOULDER, shoulders) * maps.affinity(SHOULDER, skulls, shoulders)
     best = (scores * (0.01 + maps.heat(HIP, hips) * maps.affinity(HIP, shoulders, hips))).argmax()
     neck = abs(shoulders[best] - skulls[best]) + 0.1
-    across = neck * heading(hips[best] - skulls[best]) / 1j
+    across = neck * direction(hips[best] - skulls[best]) / 1j
     return Trunk(
         skulls[best], _pair(maps, SHOULDER, shoulders[best], across), _pair(maps, HIP, hips[best], 0.7 * across)
     )
