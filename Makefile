@@ -73,7 +73,7 @@ encoder: $(VENV)/recipes
 	cp build/encoder/people_detector.onnx src/motionveil/assets/
 	$(BIN)/python -m recipes.encoder.evaluate --data "$(DATA)"
 
-# Write the embedded DINOv2 and train its heads again: make dinov2 DATA=folder with parts/, parts_indoor/ and wild/
+# Write the embedded DINOv2 and train its heads again: make dinov2 DATA=folder with parts/, parts_indoor/, wild/ and coco/
 dinov2: $(VENV)/recipes
 	$(BIN)/python -m recipes.dinov2.train --data "$(DATA)"
 

@@ -26,22 +26,22 @@ def normalised_layer(inputs: int, outputs: int, stride: int = 1) -> nn.Sequentia
     return nn.Sequential(convolution, nn.BatchNorm2d(outputs), nn.ReLU(inplace=True))
 
 
-class ContoursHead(Outliner):
-    """A U-Net (Ronneberger et al., 2015) around an `Outliner`. Tokens say what a body is, and colours where it ends."""
+class UNet(Outliner):
+    """A U-Net (Ronneberger et al., 2015) around an `Outliner`. Tokens say what is there, and colours where it ends."""
 
-    def __init__(self, blocks: int) -> None:
+    def __init__(self, blocks: int, name: str, guide: int, outputs: int) -> None:
         super().__init__(blocks)
+        self._name, self._guide = name, guide
         self.half_size, self.quarter_size = (
-            normalised_layer(_GUIDE, _FINEST, 2),
+            normalised_layer(guide, _FINEST, 2),
             normalised_layer(_FINEST, FINE_WIDTH, 2),
         )
         self.embed, self.spread = nn.Conv2d(FINE_WIDTH, WIDTH, 2, 2), nn.Conv2d(FINE_WIDTH, 4 * _FINEST, 1)
-        self.fuse, self.last = normalised_layer(FINE_WIDTH, FINE_WIDTH), nn.Conv2d(_FINEST, 4, 1)
+        self.fuse, self.last = normalised_layer(FINE_WIDTH, FINE_WIDTH), nn.Conv2d(_FINEST, 4 * outputs, 1)
         self.sharpen = nn.Sequential(normalised_layer(_FINEST, _FINEST), normalised_layer(_FINEST, _FINEST))
-        self._random = np.random.default_rng(0)
 
     def forward(self, tokens: Tensor, guide: Tensor) -> Tensor:
-        """Logits (N, 1, 8h, 8w). guide: (N, 5, 8h, 8w) from 0 to 1, colours and the result of `rough_masks`."""
+        """Logits (N, outputs, 8h, 8w). guide: (N, channels, 8h, 8w) from 0 to 1."""
         quarter = self.quarter_size(half := self.half_size(guide))
         coarse = self.blocks(self.reduce(functional.dropout2d(tokens, 0.1, self.training)) + self.embed(quarter))
         fine = self.fuse(functional.pixel_shuffle(self.enlarge(coarse), 2) + quarter)
@@ -61,9 +61,17 @@ class ContoursHead(Outliner):
         x = node("Add", [shuffled(writer, x, self.spread, 2), half])
         for each in self.sharpen:
             x = layer(x, each)
-        model = model_of(writer, "dinov2_contours", names, {"own": shuffled(writer, x, self.last, 2)})
-        model.graph.input.append(helper.make_tensor_value_info("guide", TensorProto.FLOAT, [1, "H", "W", _GUIDE]))
+        model = model_of(writer, self._name, names, {"logits": shuffled(writer, x, self.last, 2)})
+        model.graph.input.append(helper.make_tensor_value_info("guide", TensorProto.FLOAT, [1, "H", "W", self._guide]))
         return model
+
+
+class ContoursHead(UNet):
+    """Its guide has colours, and the result of `rough_masks`."""
+
+    def __init__(self, blocks: int) -> None:
+        super().__init__(blocks, "dinov2_contours", _GUIDE, 1)
+        self._random = np.random.default_rng(0)
 
     def loss(self, tokens: Tensor, cells: Tensor, angles: Tensor) -> Tensor:
         """The loss for labels (N, 8h, 8w, 4), see `contour_views`. Thin limbs weigh more, as they have few cells."""

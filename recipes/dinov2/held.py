@@ -11,32 +11,102 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from motionveil.networks.dinov2 import PATCH
+from motionveil import imaging
+from motionveil.networks.dinov2 import FINE_CELLS, PATCH
+from motionveil.networks.landmarks import Square
 
 from ..encoder.data import HEAD, IGNORE, MEMBERS, Photo, UInt8Array, is_person
 from ..encoder.silhouettes import load_segmenter
 from .clutter import blend, cut_outs, placed
+from .coco import FIRST_THING, Annotated
+from .contours import compressed
 from .owners import close_up, logits_in
-from .views import View, coarse, degraded, on_cells, streaked
+from .views import View, coarse, streaked
 
 BODY, FACE, HAND, THING = 1, 2, 3, 4  # the labels of these views, besides 0 and `IGNORE`
-_GRIDS = ((9, 9), (9, 9), (12, 12), (16, 10))  # rows and columns of patches
-_SOURCES = {"holding": 0.14, "imagenet_people": 0.16, "street": 0.25, "indoor": 0.07, "wild": 0.3, "empty": 0.08}
+_CONTEXTS = {9: (1.2, 3.5), 13: (2.5, 9.0)}  # by the patches along a view: its side, relative to a thing in it
+_CLOSE = 0.82  # share of the views with fewer patches
+_KINDS = (0.56, 0.24, 0.2), (0.15, 0.6, 0.25)  # shares of COCO's things, its people, and the rest; also if poor
+_ENDS = [0, 5, 6, 9, 10, 9, 10, 11, 15, 16, 15, 16]  # joints in COCO; hands and shoes look most like things
+_SOURCES = {"holding": 0.22, "street": 0.36, "indoor": 0.08, "wild": 0.3, "empty": 0.04}
 _GOLDEN = (1 + 5**0.5) / 2
 
 
-def held_views(photos: Sequence[Photo], count: int, folder: Path) -> Iterator[View]:
-    """Views of photographs with real things, or with pasted ones. folder: keeps the results of SAM."""
+def held_views(
+    photos: Sequence[Photo],
+    annotated: Sequence[Annotated],
+    seeds: Iterable[int],
+    folder: Path,
+    *,
+    is_poor: bool = False,
+) -> Iterator[View]:
+    """Views with real or pasted things, whose labels (n, n, 4) begin with colours.
+
+    folder: keeps the results of SAM. is_poor: mostly people, blurred and dim, who would otherwise pass for things.
+    """
     chosen = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
     things = [*cut_outs((each for each in photos if _class_of(each) in chosen["alone"]), folder)]
     holding = [*_with_things(map(_labelled, photos), chosen["boxes"])]
     things += (_cut_out(each, np.array(each.who) == THING) for each in holding)
     sources = {name: list[Photo]() for name in _SOURCES} | {"holding": holding}
     for each in (_labelled(each) for each in photos if _class_of(each) not in (*chosen["alone"], *chosen["boxes"])):
-        sources.get(each.name.split("/")[0], sources[each.domain]).append(each)
-    for random in (np.random.default_rng([3, index]) for index in range(count)):
-        source = sources[random.choice([*_SOURCES], p=[*_SOURCES.values()])]
-        yield _view(source[random.integers(len(source))], things, sources["street"] + sources["wild"], random)
+        sources[each.domain].append(each)
+    places = [
+        [(each, square) for each in annotated for square in squares(each)] for squares in (_of_things, _of_joints)
+    ]
+    for random in (np.random.default_rng([3, seed]) for seed in seeds):
+        patches, kind = int(random.choice([*_CONTEXTS], p=[_CLOSE, 1 - _CLOSE])), random.choice(3, p=_KINDS[is_poor])
+        if kind < len(places):
+            image, labels = _around(*places[kind][random.integers(len(places[kind]))], patches, random)
+        else:
+            source = sources[random.choice([*_SOURCES], p=[*_SOURCES.values()])]
+            image, labels, _ = close_up(source[random.integers(len(source))], (patches * PATCH,) * 2, random, (2, 12))
+        if THING not in labels and random.random() < (0.12 if is_poor else 0.55):
+            _paste(image, labels, things, sources["street"] + sources["wild"], random)
+        if is_poor:
+            image = cv2.convertScaleAbs(coarse(image, random.uniform(1, 5.5)), alpha=min(1, random.uniform(0.12, 1.8)))
+        image = streaked(image, random.integers(-4, 5, 2)) if random.random() < 0.15 else image
+        image, cells = (
+            compressed(image, np.exp(random.uniform(-0.5, 1.1)), random),
+            (FINE_CELLS * patches, FINE_CELLS * patches),
+        )
+        labels = cv2.resize(labels, cells, interpolation=cv2.INTER_NEAREST_EXACT)
+        yield View(image, np.dstack([imaging.resize_image(image, cells), labels]), 0.0)
+
+
+def _of_things(photo: Annotated) -> Iterator[Square]:
+    """Yield the squares around things; three times if they touch somebody."""
+    for number in FIRST_THING + np.flatnonzero(np.bincount(photo.who.ravel())[FIRST_THING:IGNORE] > 120):
+        left, top, width, height = cv2.boundingRect((photo.who == number).view(np.uint8))
+        near = photo.who[top : top + height, left : left + width]
+        square = Square(np.array([left + width / 2, top + height / 2]), max(width, height))
+        yield from [square] * (3 if ((near > 0) & (near < FIRST_THING)).any() else 1)
+
+
+def _of_joints(photo: Annotated) -> Iterator[Square]:
+    """Yield squares around the joints of large people, as large as what they might hold."""
+    for person in photo.people:
+        if (length := max(np.subtract(person.box[2:], person.box[:2]))) > 160:
+            yield from (Square(joint[:2], length / 6) for joint in person.joints[_ENDS] if joint[2] == 2)
+
+
+def _around(
+    photo: Annotated, square: Square, patches: int, random: np.random.Generator
+) -> tuple[np.ndarray, np.ndarray]:
+    """The pixels and the labels of a view of a square with its surroundings."""
+    side = np.clip(square.side * np.exp(random.uniform(*np.log(_CONTEXTS[patches]))), 5 * patches, min(photo.who.shape))
+    centre = (square.centre + random.normal(0, 0.12 * side, 2)).clip(side / 2, photo.who.shape[::-1] - side / 2)
+    angle, pixels = random.choice([0, random.normal(0, 0.5)]), patches * PATCH
+    matrix, flip = Square(centre, side, angle).matrix(3 * pixels), random.choice([-1, 1])
+    image, who = (
+        cv2.warpAffine(each, matrix, (3 * pixels,) * 2, None, cv2.WARP_INVERSE_MAP | flags, cv2.BORDER_REFLECT)[
+            :, ::flip
+        ]
+        for each, flags in ((photo.image, cv2.INTER_LINEAR), (photo.who, cv2.INTER_NEAREST))
+    )
+    who = cv2.medianBlur(who, 5)[1::3, 1::3]
+    labels = np.select([who == IGNORE, who >= FIRST_THING, who > 0], [IGNORE, THING, BODY]).astype(np.uint8)
+    return imaging.resize_image(image.astype(np.uint8), (pixels, pixels)).copy(), labels
 
 
 def _class_of(photo: Photo) -> str:
@@ -63,19 +133,22 @@ def _cut_out(photo: Photo, mask: np.ndarray) -> UInt8Array:
     return np.dstack([photo.images[0], (pieces == largest) * np.uint8(255)])[y : y + height, x : x + width]
 
 
-def _view(photo: Photo, things: Sequence[UInt8Array], people: Sequence[Photo], random: np.random.Generator) -> View:
-    rows, columns = _GRIDS[random.integers(len(_GRIDS))]
-    image, labels, _ = close_up(photo, (columns * PATCH, rows * PATCH), random, (2.0, 12.0))
-    # If only things were pasted, they could be told by their edges.
+def _paste(
+    image: np.ndarray,
+    labels: np.ndarray,
+    things: Sequence[UInt8Array],
+    people: Sequence[Photo],
+    random: np.random.Generator,
+) -> None:
+    """Add kinds of things that COCO lacks. If only things were pasted, they could be told by their edges."""
     for _ in range(random.choice(3, p=[0.45, 0.4, 0.15])):
         _add(_piece(people[int(random.integers(len(people)))], random), BODY, image, labels, random)
-    for _ in range(0 if THING in labels else random.choice(3, p=[0.2, 0.45, 0.35])):
+    for _ in range(random.choice(3, p=[0.1, 0.55, 0.35])):
         thing = _ball(random) if random.random() < 0.22 else things[int(random.integers(len(things)))]
         if thing.shape[0] != thing.shape[1] and random.random() < 0.35:  # seen from the edge, or as a slender tool
             factors = np.roll([1, random.uniform(0.2, 0.7)], int(thing.shape[0] > thing.shape[1]))
             thing = np.asarray(cv2.resize(thing, np.ceil(factors * thing.shape[1::-1]).astype(int).tolist()))
         _add(thing, THING, image, labels, random)
-    return View(degraded(coarse(image, max(1.0, random.uniform(0, 3))), random), on_cells(labels), 0.0)
 
 
 def _piece(photo: Photo, random: np.random.Generator) -> UInt8Array:

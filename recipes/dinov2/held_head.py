@@ -2,44 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from pathlib import Path
-
-import onnx
 import torch
 from torch import Tensor
 from torch.nn import functional
 
-from motionveil.networks.dinov2 import OWNERS_TOKENS
-
 from ..encoder.data import IGNORE
-from ..encoder.graph import GraphWriter
-from .head import model_of
+from .contours_head import UNet
 from .held import THING
-from .outliner import Outliner
 
-_BACKGROUND = 0.3  # its weight: it has things without labels, and showing it exposes nobody
+_WEIGHTS = 0.4, 1.0, 1.5  # the background has things without labels, and showing it exposes nobody
 
 
-class HeldHead(Outliner):
-    """Maps normalised tokens (N, 384 * blocks, h, w) to logits (N, 1, 4h, 4w)."""
+class HeldHead(UNet):
+    """Its guide has colours. Its logits are those of the background, of people and of things."""
 
-    def forward(self, tokens: Tensor) -> Tensor:
-        return self.features(tokens)[2]
+    def __init__(self, blocks: int) -> None:
+        super().__init__(blocks, "dinov2_held", 3, len(_WEIGHTS))
 
-    def start_from(self, path: Path) -> None:
-        """Take the weights of a head that reads `OWNERS_TOKENS`, except for its output and its earlier tokens."""
-        (other := Outliner(len(OWNERS_TOKENS))).start_from(path)
-        weights = other.state_dict()
-        self.load_state_dict(weights | {"reduce.weight": weights["reduce.weight"][:, -self.reduce.in_channels :]})
-        self.person.reset_parameters()
-
-    def graph(self, names: Sequence[str]) -> onnx.ModelProto:
-        """See `Head.graph`."""
-        *_, things = self.written(writer := GraphWriter(), names)
-        return model_of(writer, "dinov2_held", names, {"things": things})
-
-    def loss(self, tokens: Tensor, labels: Tensor, angles: Tensor) -> Tensor:
-        """The loss for labels (N, 4h, 4w), see `held_views`."""
-        weights = torch.where(labels == 0, _BACKGROUND, (labels != IGNORE).float())
-        return 5 * functional.binary_cross_entropy_with_logits(self(tokens)[:, 0], (labels == THING).float(), weights)
+    def loss(self, tokens: Tensor, cells: Tensor, angles: Tensor) -> Tensor:
+        """The loss for labels (N, 8h, 8w, 4), see `held_views`. The term for the IoU lets thin things count."""
+        labels, logits = cells[..., 3], self(tokens, cells[..., :3].permute(0, 3, 1, 2) / 255).contiguous()
+        own, is_known = (labels == THING).long(), labels != IGNORE
+        classes, logs = ((labels > 0) + own).masked_fill(~is_known, IGNORE), logits.log_softmax(1)
+        shares = logs[:, 2].exp() * is_known
+        shared, either = (each.sum((1, 2)) + 30 for each in (shares * own, shares + own - shares * own))
+        entropy = functional.nll_loss(logs, classes, torch.tensor(_WEIGHTS), ignore_index=IGNORE)
+        return 3 * entropy + (own.any(2).any(1) * (1 - shared / either)).mean()

@@ -20,7 +20,7 @@ class Muon(torch.optim.Optimizer):
     @torch.no_grad()
     def step(self, closure: Any = None) -> Any:
         (group,) = self.param_groups
-        for each in group["params"]:
+        for each in (each for each in group["params"] if each.grad is not None):
             mean = self.state[each].setdefault("mean", torch.zeros_like(each)).lerp_(each.grad, 1 - group["momentum"])
             update = _orthogonal(each.grad.lerp(mean, group["momentum"]).reshape(len(each), -1))
             each *= 1 - group["lr"] * group["weight_decay"] * (each.ndim > 1)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from itertools import chain
 from pathlib import Path
 
@@ -23,7 +24,6 @@ from motionveil.networks.dinov2 import (
     CONTOURS_PATH,
     HEAD_PATH,
     HELD_PATH,
-    HELD_TOKENS,
     JOINTS_PATH,
     OWNERS_PATH,
     OWNERS_TOKENS,
@@ -38,13 +38,14 @@ from ..encoder.data import IGNORE, PERSON, Photo, load_photos
 from .adverse import mixed_views
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
+from .coco import Annotated, annotated_photos
 from .contours import contour_views
 from .contours_head import ContoursHead
 from .head import Head
 from .held import held_views
 from .held_head import HeldHead
 from .joints.head import JointsHead
-from .joints.teacher import bodies_in
+from .joints.teacher import annotated_bodies, bodies_in
 from .joints.views import joint_views
 from .muon import Muon
 from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
@@ -60,7 +61,8 @@ _VIEWS = {
 }
 """The number of views of each kind per photograph, by its domain."""
 _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
-_BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 8000, 12_000, 20_000
+_BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 12_000, 12_000, 20_000
+_POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held things and for joints
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -110,7 +112,9 @@ def train(
         uniform = [group for group in groups if items[group[0]][1].shape == items[group[-1]][1].shape]
         batches += [uniform[index] for index in random.permutation(len(uniform))]
     head.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-    optimiser = (Muon if isinstance(head, JointsHead) else torch.optim.AdamW)(head.parameters(), weight_decay=0.1)
+    optimiser = (Muon if isinstance(head, JointsHead | HeldHead) else torch.optim.AdamW)(
+        head.parameters(), weight_decay=0.1
+    )
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, rate, total_steps=len(batches), pct_start=0.1)
     for batch in tqdm(batches, "training"):
         tokens, labels, angles = map(torch.stack, zip(*(items[index] for index in batch), strict=True))
@@ -155,13 +159,15 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
 
-def train_held(photos: Sequence[Photo], cache: Path) -> None:
-    """Write `HeldHead`. With earlier tokens, or more epochs, it learns to recognise pasting, and misses real things."""
-    samples = [*cache_views(held_views(photos, _HELD, cache / "things"), HELD_TOKENS, cache / "held")]
+def train_held(photos: Sequence[Photo], annotated: Sequence[Annotated], cache: Path) -> None:
+    """Write `HeldHead`."""
+    views = held_views(photos, annotated, range(_HELD), cache / "things")
+    samples = [*cache_views(views, PEOPLE_TOKENS, cache / "held")]
     torch.manual_seed(0)
-    (head := HeldHead(len(HELD_TOKENS))).start_from(CLUTTER_PATH)
-    train(head, samples, 1)
-    onnx.save(head.graph(HELD_TOKENS), HELD_PATH)
+    train(head := HeldHead(len(PEOPLE_TOKENS)), samples, 3, 3e-3)
+    views = held_views(photos, annotated, range(_HELD, _HELD + _POOR), cache / "things", is_poor=True)
+    train(head, [*samples, *cache_views(views, PEOPLE_TOKENS, cache / "poor")], 2)
+    onnx.save(head.graph(PEOPLE_TOKENS), HELD_PATH)
 
 
 def train_contours(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
@@ -175,7 +181,7 @@ def train_contours(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path)
     onnx.save(head.graph(OWNERS_TOKENS), CONTOURS_PATH)
 
 
-def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
+def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], annotated: Sequence[Annotated], cache: Path) -> None:
     """Write `JointsHead`. Half of the indoor photographs are left out, as they all show the same few people."""
     chosen, teacher = (
         [each for index, each in enumerate(photos) if each.domain != "indoor" or index % 2 == 0],
@@ -185,13 +191,19 @@ def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], cache: Path) -
     samples = [*cache_views(joint_views(bodies, empty, range(_JOINTS)), PEOPLE_TOKENS, cache / "joints")]
     torch.manual_seed(0)
     train(head := JointsHead(len(PEOPLE_TOKENS)), samples, 5)
+    # It has learnt the faults of the pose network. But only that has toes, and only puppets are acrobats.
+    people = [body for photo in annotated for body in annotated_bodies(photo)]
+    views = joint_views(bodies, empty, range(_JOINTS, _JOINTS + _ANNOTATED), people)
+    train(head, [*samples[::4], *cache_views(views, PEOPLE_TOKENS, cache / "annotated")], 3, 1.2e-3)
     onnx.save(head.graph(PEOPLE_TOKENS), JOINTS_PATH)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 45 GB")
+    parser.add_argument(
+        "--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, coco/, persons.json"
+    )
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 50 GB")
     parser.add_argument(
         "--only",
         choices=("people", "owners", "clutter", "held", "contours", "joints", "probes"),
@@ -202,14 +214,15 @@ def main() -> None:
     photos = load_photos(arguments.data, "train")
     if arguments.only in (None, "probes"):
         PROBES_PATH.write_bytes(save(trained_probes(photos)))
-    if arguments.only == "probes":
-        return
-    if arguments.only == "held":
-        train_held(photos, arguments.out)
-        return
     empty = [photo for photo in photos if photo.domain == "empty"]
-    if arguments.only in ("contours", "joints"):
-        (train_contours if arguments.only == "contours" else train_joints)(photos, empty, arguments.out)
+    annotated = partial(annotated_photos, arguments.data, "train", arguments.out / "coco")
+    if arguments.only in (None, "held"):
+        train_held(photos, [*annotated()], arguments.out)
+    if arguments.only in (None, "joints"):
+        train_joints(photos, empty, [*annotated()], arguments.out)
+    if arguments.only == "contours":
+        train_contours(photos, empty, arguments.out)
+    if arguments.only in ("probes", "held", "joints", "contours"):
         return
     outlined = [*with_owners(tqdm(chosen_photos(photos), "outlines"), arguments.out / "who")]
     by_name = {each.name: with_outlines(each) for each in outlined}
@@ -228,9 +241,7 @@ def main() -> None:
     if arguments.only != "owners":
         train_clutter(corrected, empty, close_ups, arguments.out)
     if arguments.only is None:
-        train_held(photos, arguments.out)
         train_contours(photos, empty, arguments.out)
-        train_joints(photos, empty, arguments.out)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ import numpy.typing as npt
 
 from .data import DOUBTFUL, HEAD, IGNORE, PERSON, Photo, UInt8Array, by_checksum, make_photo, read_image, read_labels
 
-_VALIDATION = 150  # photographs
+VALIDATION = 150  # photographs
 _MANY = 8  # people in a photograph from which some may have been overlooked
 _HARDLY = 0.15  # fraction of a box below which its silhouette is incomplete
 _HOLE = 0.15  # width of gaps in a silhouette that may belong to it, relative to the root of its area
@@ -109,7 +109,7 @@ def load_coco(root: Path, split: str) -> list[Photo]:
     annotations = annotations_by_photo(folder)
     names = by_checksum(iter(annotations))
     photos = []
-    for name in names[:_VALIDATION] if split == "validation" else names[_VALIDATION:]:
+    for name in names[:VALIDATION] if split == "validation" else names[VALIDATION:]:
         people, who = annotations[name], read_labels(folder / "who" / f"{name}.png")
         image = read_image(folder / "images" / f"{name}.jpg")
         photo = make_photo(f"coco/{name}", "coco", image, part_labels(who, people))

@@ -94,22 +94,6 @@ def differs(image: UInt8Array, expected: UInt8Array, level: int) -> Mask:
     return np.asarray(reduce(cv2.max, cv2.split(cv2.max(above, below))) > level)
 
 
-def guided_filter(values: Float32Array, guide: UInt8Array, radius: int, epsilon: float = 0.003) -> Float32Array:
-    """Smooth a map (h, w) so that its edges follow those of a picture (h, w, 3) (He et al., TPAMI 2013, Eq. 19 to 21).
-
-    epsilon: the variance of colours from 0 to 1 below which the picture counts as flat.
-    """
-
-    def mean(each: np.ndarray) -> np.ndarray:
-        return cv2.blur(each.reshape(*values.shape, -1), (2 * radius + 1,) * 2).reshape(each.shape)
-
-    colours, column = guide[..., None] / 255, values[..., None, None].astype(float)
-    usual, level = mean(colours), mean(column)
-    covariance = mean(colours * colours.swapaxes(2, 3)) - usual * usual.swapaxes(2, 3) + epsilon * np.eye(3)
-    slopes = np.linalg.solve(covariance, mean(colours * column) - usual * level).swapaxes(2, 3)
-    return np.asarray(mean(slopes) @ colours + mean(level - slopes @ usual), np.float32)[..., 0, 0]
-
-
 def distance_transform(mask: Mask) -> Float32Array:
     """The distance of each pixel of a mask (h, w) to the nearest one outside it."""
     return cv2.distanceTransform(mask.astype(np.uint8), cv2.DIST_L2, 3)

@@ -16,13 +16,16 @@ pytest.importorskip("onnx")
 
 from recipes.dinov2.adverse import mixed_views  # noqa: E402
 from recipes.dinov2.clutter_head import ClutterHead  # noqa: E402
+from recipes.dinov2.coco import FIRST_THING, Annotated, outlined  # noqa: E402
 from recipes.dinov2.head import Head  # noqa: E402
 from recipes.dinov2.held import THING  # noqa: E402
 from recipes.dinov2.held_head import HeldHead  # noqa: E402
+from recipes.dinov2.joints.teacher import HIDDEN, SEEN, UNKNOWN, annotated_bodies  # noqa: E402
 from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
 from recipes.dinov2.probes import Place, fitted, view_of  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
-from recipes.encoder.data import PERSON, Photo  # noqa: E402
+from recipes.encoder.coco import Annotation  # noqa: E402
+from recipes.encoder.data import IGNORE, PERSON, Photo  # noqa: E402
 
 
 @pytest.mark.parametrize("kind", [Head, OwnersHead, ClutterHead])
@@ -43,10 +46,32 @@ def test_a_head_learns_and_its_graph_agrees_with_it(
 def test_the_head_for_held_things_tells_them_from_people(tmp_path: Path) -> None:
     torch.manual_seed(0)
     tokens = torch.nn.functional.layer_norm(torch.randn(2, 3, 384), (384,))
-    labels = (torch.arange(12) // 4 * THING // 2).repeat(8, 1).byte()
-    train(head := HeldHead(1), [(tokens, labels, torch.tensor(0.0))], 40)
+    labels = (torch.arange(24) // 8 * THING // 2).repeat(16, 1).byte()
+    colours = torch.randint(255, (16, 24, 3), dtype=torch.uint8)
+    train(head := HeldHead(1), [(tokens, torch.dstack([colours, labels]), torch.tensor(0.0))], 60, 0.06)
     source = FileSource(tmp_path / "head.onnx", dynamic=True, data=head.graph(["tokens"]).SerializeToString())
-    assert np.array_equal(load_network(source)(tokens[None].numpy())[0][0, ..., 0] > 0, labels == THING)
+    (logits,) = load_network(source)(tokens[None].numpy(), (colours[None] / 255).numpy())
+    assert np.array_equal(logits[0].argmax(2), labels * 2 // THING)
+
+
+def test_a_thing_is_outlined_in_front_of_its_owner_and_tiny_people_are_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
+    def logits_in(segmenter: None, image: np.ndarray, boxes: np.ndarray) -> torch.Tensor:
+        return torch.tensor(np.multiply.outer([9.0, 1.0], image[..., 0]))
+
+    monkeypatch.setattr("recipes.dinov2.coco.logits_in", logits_in)
+    (image := np.zeros((300, 300, 3), np.uint8))[100:200, 100:150] = 1
+    boxes = (100, 100, 150, 200), (0, 0, 9, 20), (130, 130, 170, 160)
+    *people, thing = (Annotation(each, np.zeros((17, 3), np.float32), [], False) for each in boxes)
+    who = outlined(image, people, [thing], lambda: None)
+    assert [who[5, 5], *who[140, [99, 100, 149, 150]]] == [IGNORE, 0, 1, FIRST_THING, 0]
+
+
+def test_annotated_joints_lack_occluded_arms_and_leave_toes_open() -> None:
+    joints = np.array([(each, 5, 1 if each in (7, 8, 9) else 2) for each in range(17)], np.float32)
+    image, person = np.ones((20, 20, 3), np.uint8), Annotation((0, 0, 20, 20), joints, [], False)
+    (body,) = annotated_bodies(Annotated("", image, [person], image[..., 0]))
+    assert body.points[[0, 5, 12, 17]].real.tolist() == [5, 10, 11, 16]
+    assert body.states[[2, 3, 4, 5, 20, 22]].tolist() == [HIDDEN, SEEN, HIDDEN, SEEN, UNKNOWN, SEEN]
 
 
 def test_a_head_starts_with_the_outlines_of_another(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Labels joints in photographs: those on which the pose network agrees with its mirror image."""
+"""Labels joints in photographs: those of COCO, and those on which the pose network agrees with its mirror image."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from motionveil.analysis.heads import FACE_JOINTS
 from motionveil.analysis.poses.affinity import SKULL
 from motionveil.analysis.squares import proposed_square
 from motionveil.networks.landmarks import POSE_PIXELS, LandmarkEstimator, Pose, Square
-from motionveil.scene.keypoints import ELBOW, HIP, SHOULDER, reach_of
+from motionveil.scene.keypoints import ELBOW, HEEL, HIP, PINKY, SHOULDER, WRIST, reach_of
 
-from ...encoder.data import Photo
+from ...encoder.data import PERSON, Photo
+from ..coco import FIRST_THING, Annotated
 
 HIDDEN, SEEN, UNKNOWN = range(3)
 _SURE, _SMALLEST = 0.9, 70  # least score of a person, and their least length in pixels
@@ -62,6 +63,35 @@ def bodies_in(photo: Photo, estimator: LandmarkEstimator) -> Iterator[Body]:
         shared = (np.minimum(box[1], np.add((left, top), size)) - np.maximum(box[0], (left, top))).clip(0).prod()
         if shared > 0.65 * max(width * height, np.prod(size)) and SEEN == body.states[SKULL] in body.states[:ELBOW]:
             yield body
+
+
+def annotated_bodies(annotated: Annotated) -> Iterator[Body]:
+    """Yield those who have an outline, and joints that were labelled by hand."""
+    who = annotated.who
+    photo = Photo(
+        f"coco/{annotated.name}", "coco", (annotated.image,), ((who > 0) & (who < FIRST_THING)) * np.uint8(PERSON), 0
+    )
+    for number, person in enumerate(annotated.people, 1):
+        if (person.joints[5:, 2] > 0).sum() < 3 or (who[person.window] == number).mean() < 0.15:
+            continue
+        mask, box = (who == number) * np.uint8(255), np.reshape(person.box, (2, 2))
+        square, joints = Square(box.mean(0), 1.05 * np.ptp(box, axis=0).max()), _as_ours(person.joints)
+        points = np.where(joints[:, 2] > 0, joints[:, :2] @ (1, 1j), complex(square.centre[0], box[0, 1]))
+        states = np.where(joints[:, 2] > 0, SEEN, HIDDEN)
+        states[HEEL:] = np.where(joints[HEEL:, 2] > 0, SEEN, UNKNOWN)
+        reach = 0.38 * np.sqrt(np.count_nonzero(mask))
+        yield Body(photo, points, states, reach, square, square.crop(mask, POSE_PIXELS // 2))
+
+
+def _as_ours(joints: np.ndarray) -> np.ndarray:
+    """COCO's joints (17, 3) in the order of `Body.points`, without occluded arms. A figure must not show these."""
+    ours = np.zeros((SKULL + 2, 3))
+    ours[:PINKY], ours[HIP:HEEL] = joints[5:11], joints[11:]
+    ours[WRIST:PINKY, 2] *= ours[WRIST:PINKY, 2] == 2
+    ours[ELBOW:WRIST, 2] *= (ours[ELBOW:WRIST, 2] == 2) | (ours[WRIST:PINKY, 2] == 2)
+    if (weights := (joints[1:5, 2] > 0) * (1, 1, 2, 2)).any():  # of eyes and ears
+        ours[SKULL:] = np.average(joints[1:5], 0, weights)
+    return ours
 
 
 def _in_mirror(photo: Photo, square: Square, estimator: LandmarkEstimator) -> Pose:

@@ -38,18 +38,26 @@ class _Scene(NamedTuple):
     reach: float
 
 
-def joint_views(bodies: Sequence[Body], empty: Sequence[Photo], seeds: Iterable[int]) -> Iterator[View]:
-    """Views whose labels (44, 44, C) uint8 are the guide, and the result of `targets_of`."""
+def joint_views(
+    bodies: Sequence[Body], empty: Sequence[Photo], seeds: Iterable[int], annotated: Sequence[Body] = ()
+) -> Iterator[View]:
+    """Views whose labels (44, 44, C) uint8 are the guide, and the result of `targets_of`.
+
+    annotated: people to show in turn. Then the other bodies are only their neighbours.
+    """
     whole = [each for each in bodies if is_whole(each)]
     odds = np.array([*map(_odds_of, bodies)])
-    for random in (np.random.default_rng([5, seed]) for seed in seeds):
-        if (kind := random.random()) < _PUPPETS:
+    for seed in seeds:
+        kind = (random := np.random.default_rng([5, seed])).random()
+        if annotated:
+            scene = _photographed(annotated[seed % len(annotated)], random)
+        elif kind < _PUPPETS:
             scene = _staged(whole[int(random.integers(len(whole)))], empty, random)
         else:
             scene = _photographed(bodies[random.choice(len(bodies), p=odds / odds.sum())], random)
         if kind > 1 - _NOBODY:  # a mask alone must not give joints
             scene = scene._replace(image=texture_of(empty, random, _SIZE), states=np.full_like(scene.states, HIDDEN))
-        for _ in range(random.binomial(2, 0.22)):
+        for _ in range(random.binomial(2, 0.06 if annotated else 0.22)):
             _add_neighbour(scene, whole[int(random.integers(len(whole)))], random)
         yield _filmed(scene, random)
 

@@ -4,37 +4,59 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from heapq import nlargest
+from itertools import takewhile
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import Float32Array, Mask, UInt8Array
 from ..scene.motion import grown
-from ..scene.scene import PERSON, Box, Detection, Keyframe, area, cropped, shared_cells, slices, union, united
+from ..scene.scene import (
+    PERSON,
+    Box,
+    Detection,
+    Keyframe,
+    area,
+    shared_cells,
+    slices,
+    union,
+)
 from .keyframes import Frame
 
-_HINT, _OUTLINE, _AGAIN, _SURE = -1.0, 0.0, 0.8, 2.2  # logits: for a close look, of outlines, of known and new things
-_SEARCH, _CLOSE = 200, 81  # patches of a look at somebody, and of one at a thing
-_WIDE, _NARROW, _LEAST = 2.6, 1.7, 28  # sides of the latter, relative to the length of the thing, and at least in cells
-_PEOPLE, _THINGS = 2, 2  # the most who are searched, and the most that are followed
-_LARGE = 0.25  # least length of somebody who is searched, relative to the short side
-_GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
-_WHOLE = 0.75  # share of its last view that must be found again
-_RIM, _ALIKE = 0.15, 36  # share of its radius that may show its surroundings; and levels by which it may differ
-_SNAP = 0.3  # distance over which an outline follows edges, relative to the root of its area
+_VETO, _HINT = -3.0, 1.0  # logits in a look at somebody: below which a thing is given up, and from which one is tried
+_AGAIN, _SURE = 1.2, 2.6  # those in close looks: the least in any, and the least median in a stretch
+_PROOF = 6.4  # least sum of both for a new thing; with less, a cuff, a skirt or white hair can pass
+_SEARCH, _CLOSE = 200, 81  # patches of these looks
+_AROUND, _CONTEXT = 2.2, 0.4  # least sides of a close look, relative to the lengths of a thing and of its owner
+_SIDE = 56  # the same in cells
+_PEOPLE, _THINGS = 4, 6  # the most who are searched, and the most that are followed
+_LARGE, _LEAST = 0.25, 20  # least length of somebody who is searched, relative to the short side; and cells of a thing
+_GROWTH = 3.0  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
+_ALIKE, _SAME = 18, 0.98  # levels by which a cell may change, and the share of such cells from which no look is needed
+_MEMORY, _ROOM = 0.65, 3  # weight of the last logits in these cells, and the cells around a thing that have any
+_ELSEWHERE = 2.0  # logits by which a thing is less likely where it is not expected
 _BADGE, _ENCLOSED = 0.2, 0.75  # of what is worn: its size relative to its owner's, and their share of its surroundings
-_WITNESSES = 4  # frames of a stretch in which a thing must be sure
-_PATIENCE, _BLURRED = 0.3, 0.13  # seconds for which a lost thing is looked for, and for which a match is enough
+_WITNESSES = 3  # least number of looks for that median
+_PAUSE, _PATIENCE = 0.13, 0.3  # the most seconds between looks; and those for which a thing may be lost, and must last
 Look = Callable[[UInt8Array, Box, int], Float32Array]  # the logits of things in a window, seen with so many patches
 
 
 class _Seen(NamedTuple):
-    """A thing, whose score is its highest logit, and the frame that shows it."""
+    """A thing in a frame.
+
+    Attributes:
+        thing: With room around it. Its score is its highest logit, or 0 if it was only matched.
+        logits: Those of its box.
+        context: The least side of a look at it. Without its owner, a shoe or a watch passes for a thing.
+    """
 
     thing: Detection
+    logits: Float32Array
     frame: Frame
+    context: int
 
 
 def with_held(keyframes: Iterator[Keyframe], stretches: Iterable[Sequence[Frame]], look: Look) -> Iterator[Keyframe]:
@@ -43,36 +65,71 @@ def with_held(keyframes: Iterator[Keyframe], stretches: Iterable[Sequence[Frame]
     New things are searched for at the end of each stretch, and are followed from there in both directions.
     """
     known: list[_Seen] = []
-    for frames in stretches:
+    for frames in _with_first_frames(stretches):
         batch, last = [next(keyframes)], frames[-1]
         while batch[-1].index < last.index:
             batch.append(next(keyframes))
-        people = [each for each in batch[-1].detections if each.label == PERSON]
+        covered = union((one for each in batch for one in each.detections if one.label == PERSON), last.grid)
+        hints, vetoed = _searched(last, batch[-1].detections, look)
         paths = [[*_followed(each, frames, look)] for each in known if frames[0].flow is not None]
-        recent = (path[-1] for path in paths if _is_sure(path) and last.time - path[-1].frame.time <= _PATIENCE)
-        known = [each for each in recent if _is_near(each.thing, people)]
-        for hint in _hints(last, people, look) if len(known) < _THINGS else ():
-            if len(known) < _THINGS and (seen := _new(hint, last, known, look)):
+        paths, known = [each if _lasts(each, last, vetoed) else _while_sure(each) for each in paths], []
+        for path in (each for each in paths if _lasts(each, last, vetoed) and _is_new(each[-1], known)):
+            known += path[-1:] if any(_share(each, covered) for each in path) else ()
+        for hint in (each for each in hints if len(known) < _THINGS and _is_new(each, known)):
+            least, seen = max(_SURE, _PROOF - hint.thing.score), _looked_at(hint, None, look)
+            if seen is None or seen.thing.score < least or not _is_new(seen, known):
+                continue
+            if _median(path := [seen, *_followed(seen, frames[-2::-1], look)]) >= least:
                 known.append(seen)
-                paths.append([seen, *_followed(seen, frames[-2::-1], look)])
-        shown = [seen for path in paths if _is_sure(path) for seen in path]
+                paths.append(path if path[-1].frame is frames[0] else _while_sure(path))
+        shown = [seen for path in paths for seen in _unless_worn(path, batch)]
         yield from (_with_things(each, shown) for each in batch)
 
 
-def _is_sure(path: Iterable[_Seen]) -> bool:
-    return sum(each.thing.score >= _SURE for each in path) >= _WITNESSES
+def _with_first_frames(stretches: Iterable[Sequence[Frame]]) -> Iterator[Sequence[Frame]]:
+    """Join the first frame of a shot to the next stretch. On its own, it proves nothing."""
+    first: Sequence[Frame] = []
+    for frames in stretches:
+        ready, first = (first, frames) if frames[0].flow is None else ([*first, *frames], [])
+        yield from filter(None, [ready])
+    yield from filter(None, [first])
 
 
-def _is_near(thing: Detection, people: Iterable[Detection]) -> bool:
-    """Whether a thing is within its own length of anybody."""
-    (left, top, right, bottom), reach = thing.box, max(thing.cells.shape)
-    return any(each.within((left - reach, top - reach, right + reach, bottom + reach)).any() for each in people)
+def _median(path: Sequence[_Seen]) -> float:
+    """That of the scores of a thing; 0 if it was seen too briefly."""
+    scores = [each.thing.score for each in path if each.thing.score]
+    is_brief = len(scores) < _WITNESSES or abs(path[-1].frame.time - path[0].frame.time) < _PATIENCE
+    return 0.0 if is_brief else float(np.median(scores))
+
+
+def _lasts(path: Sequence[_Seen], last: Frame, vetoed: Mask) -> bool:
+    return _median(path) >= _SURE and last.time - path[-1].frame.time <= _PATIENCE and _share(path[-1], vetoed) < 1
+
+
+def _while_sure(path: Iterable[_Seen]) -> list[_Seen]:
+    """Before a thing is lost, its outline tends to slip onto whatever is near."""
+    return [*takewhile(lambda each: not 0 < each.thing.score < _SURE, path)]
+
+
+def _unless_worn(path: Sequence[_Seen], keyframes: Sequence[Keyframe]) -> list[_Seen]:
+    """The views in which a thing is not `_is_worn`; none if they are few, as it would blink."""
+    people = {each.index - back: each.detections for each in keyframes for back in range(len(each.times))}
+    free = [each for each in path if not _is_worn(each.thing, people[each.frame.index])]
+    return free if 3 * len(free) > len(path) else []
+
+
+def _is_new(seen: _Seen, known: Iterable[_Seen]) -> bool:
+    return _share(seen, union((each.thing for each in known), seen.frame.grid)) < 0.5
+
+
+def _share(seen: _Seen, mask: Mask) -> float:
+    """How much of a thing lies in a mask (rows, columns)."""
+    return float(mask[slices(seen.thing.box)][seen.thing.cells > 0].mean())
 
 
 def _with_things(keyframe: Keyframe, seen: Sequence[_Seen]) -> Keyframe:
     indices = range(keyframe.index + 1 - len(keyframe.times), keyframe.index + 1)
-    seen = [each for each in seen if each.frame.index in indices and not _is_worn(each.thing, keyframe.detections)]
-    things = [[_outlined(each) for each in seen if each.frame.index == index] for index in indices]
+    things = [[each.thing for each in seen if each.frame.index == index] for index in indices]
     masks = np.stack([union(each, keyframe.grid) for each in things]) if any(things) else None
     return replace(keyframe, held=masks)
 
@@ -80,105 +137,74 @@ def _with_things(keyframe: Keyframe, seen: Sequence[_Seen]) -> Keyframe:
 def _is_worn(thing: Detection, people: Iterable[Detection]) -> bool:
     """Whether a thing is small, and has somebody all around it. The network takes name badges for held things."""
     size = float(np.sqrt(np.count_nonzero(thing.cells)))
-    (left, top, right, bottom), room = thing.box, round(size / 2) + 1
+    (left, top, right, bottom), room = thing.box, max(0, round(size / 2) + 1 - _ROOM)
     is_around = np.pad(thing.cells == 0, room, constant_values=True)
     box = left - room, top - room, right + room, bottom + room
     larger = (each for each in people if each.label == PERSON and size**2 < _BADGE**2 * each.silhouette.sum())
     return any((each.within(box) > 0)[is_around].mean() > _ENCLOSED for each in larger)
 
 
-def _outlined(seen: _Seen) -> Detection:
-    """A thing whose outline follows the edges in its frame. The network's wobbles, and takes in bits of people."""
-    radius = max(2, round(_SNAP * np.sqrt(seen.thing.cells.sum())))
-    window = grown(seen.thing.box, radius, seen.frame.grid) or seen.thing.box
-    picture = _pixels(seen.frame, window)
-    shares = imaging.guided_filter(seen.thing.within(window).astype(np.float32), picture, radius)
-    return replace(seen.thing, left=window[0], top=window[1], cells=(imaging.smooth(shares, 0.7) > 0.5).view(np.uint8))
-
-
-def _pixels(frame: Frame, box: Box) -> UInt8Array:
-    """The cells (h, w, 3) of a box in RGB."""
-    return imaging.resize_image(frame.bright, frame.grid)[slices(box)]
-
-
-def _hints(frame: Frame, people: Iterable[Detection], look: Look) -> list[Detection]:
-    """What the largest people may hold, the likeliest first."""
-    found, grid = list[Detection](), frame.grid
+def _searched(frame: Frame, detections: Iterable[Detection], look: Look) -> tuple[list[_Seen], Mask]:
+    """What the largest people may hold, the likeliest first; and the cells in which they clearly hold nothing."""
+    people, hints = [each for each in detections if each.label == PERSON], list[_Seen]()
+    best, covered = np.full(frame.grid, np.nan, np.float32), union(people, frame.grid)
     for person in sorted(people, key=lambda each: -area(each.box))[:_PEOPLE]:
         length = max(person.cells.shape)
-        if length >= _LARGE * min(grid) and (window := grown(person.box, length // 8, grid)):
-            things = _things(look(frame.bright, window, _SEARCH), window, _HINT)
-            found += (each for each in things if shared_cells(each, person))
-    return sorted(found, key=lambda each: -each.score)[:_THINGS]
-
-
-def _new(hint: Detection, frame: Frame, known: Sequence[_Seen], look: Look) -> _Seen | None:
-    """The thing at a hint, if a close look is sure of it, and it is not yet known."""
-    if any(shared_cells(hint, each.thing) for each in known):
-        return None
-    thing = _nearest(hint, frame, look, _NARROW)
-    is_new = thing is not None and thing.score >= _SURE and not any(shared_cells(thing, each.thing) for each in known)
-    return _Seen(thing, frame) if thing and is_new else None
+        if length >= _LARGE * min(frame.grid) and (window := grown(person.box, length // 8, frame.grid)):
+            best[slices(window)] = np.fmax(best[slices(window)], logits := look(frame.bright, window, _SEARCH))
+            hints += (_Seen(*each, frame, max(_SIDE, round(_CONTEXT * length))) for each in _things(logits, window))
+    hints = [each for each in hints if each.thing.score >= _HINT and _share(each, covered)]
+    return nlargest(2 * _THINGS, hints, lambda each: each.thing.score), best < _VETO
 
 
 def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_Seen]:
-    """Yield a thing in those of the frames in which it is seen, until it is lost.
-
-    The network misses all or part of a thing that motion blurs. Then it is where the picture matches its last view.
-    """
-    usual, place, time = last.thing, last.thing, last.frame.time  # at which the network last saw any of it
+    """Yield a thing in those of the frames in which it is seen, until it is lost."""
+    largest = _GROWTH * last.thing.cells.sum()
     for frame in frames:
-        thing = _nearest(place, frame, look, _WIDE, usual)
-        if thing is None or thing.score < _SURE:  # it is recognised better from nearer
-            thing = _nearest(thing or place, frame, look, _NARROW, usual) or thing
-        if thing is not None and thing.score < (_AGAIN if shared_cells(thing, place) else _SURE):
-            thing = None
-        time = frame.time if thing else time
-        if abs(frame.time - time) > _PATIENCE:
+        if (seconds := abs(frame.time - last.frame.time)) > _PATIENCE:
             return
-        is_whole = thing is not None and thing.cells.sum() >= _WHOLE * last.thing.cells.sum()
-        match = None if is_whole else _matched(last, place, frame)
-        if match is not None and (thing is None or shared_cells(thing, match)):
-            place = united(match, thing or match)
-            yield from [_Seen(place, frame)] if abs(frame.time - time) <= _BLURRED else ()
-        elif thing is not None:
-            yield (last := _Seen(place := thing, frame))
+        expected, is_alike = _matched(last, frame)
+        if seconds < _PAUSE and is_alike[last.thing.cells > 0].mean() >= _SAME:
+            yield expected._replace(thing=replace(expected.thing, score=0))
+        elif (seen := _looked_at(expected, is_alike, look)) and seen.thing.cells.sum() <= largest:
+            yield (last := seen)
 
 
-def _matched(view: _Seen, place: Detection, frame: Frame) -> Detection | None:
-    """The cells near a place that look like the inside of a thing in another frame; None unless nearly all do."""
-    height, width = view.thing.cells.shape
-    depths = imaging.distance_transform(np.pad(view.thing.cells > 0, 1))[1:-1, 1:-1]
-    inside = depths > _RIM * depths.max()
-    if (window := grown(place.box, max(height, width), frame.grid)) is None or inside.sum() < _LEAST:
-        return None
-    template, picture = _pixels(view.frame, view.thing.box), _pixels(frame, window)
-    errors = cv2.matchTemplate(picture, template, cv2.TM_SQDIFF, mask=inside.view(np.uint8)) / inside.sum()
-    least, _, (x, y), _ = cv2.minMaxLoc(errors)
-    if (errors < least + _ALIKE**2 / 2).sum() > inside.sum() / 2:  # a white ball matches anywhere on a white shirt
-        return None
-    differences = imaging.smooth(cv2.absdiff(picture[y : y + height, x : x + width], template), 1.0).max(2)
-    cells = inside & (differences < _ALIKE)
-    is_found = cells.sum() >= _WHOLE * inside.sum()
-    return cropped(cells.view(np.uint8), (window[0] + x, window[1] + y, 0, 0), 0) if is_found else None
-
-
-def _nearest(
-    place: Detection, frame: Frame, look: Look, context: float, usual: Detection | None = None
-) -> Detection | None:
-    """What a close look shows at a place. usual: the same thing at another time, which tells its size."""
-    left, top, right, bottom = place.box
-    length = max(*place.cells.shape, *(usual or place).cells.shape)
-    x, y, side = (left + right) // 2, (top + bottom) // 2, max(_LEAST, round(context * length))
-    window = grown((x, y, x, y), side // 2, frame.grid) or place.box
-    largest = _GROWTH * np.count_nonzero(usual.cells) if usual else np.inf
-    found = (
-        each for each in _things(look(frame.bright, window, _CLOSE), window, _OUTLINE) if each.cells.sum() <= largest
+def _matched(last: _Seen, frame: Frame) -> tuple[_Seen, Mask]:
+    """A thing moved to where another frame is most like it, and the cells of its box that look the same there."""
+    box, template = last.thing.box, last.frame.picture[slices(last.thing.box)]
+    window = grown(box, reach := max(last.logits.shape) // 2 + _ROOM, frame.grid) or box
+    mask = imaging.dilate(last.thing.cells > 0, 1).view(np.uint8)
+    errors = cv2.matchTemplate(frame.picture[slices(window)], template, cv2.TM_SQDIFF, mask=mask) / mask.sum()
+    steps = (imaging.pixel_grid(*errors.shape) + window[:2] - box[:2]).reshape(-1, 2)
+    # What is plain matches in many places.
+    thing = last.thing.shifted(
+        *steps[np.argmin(errors.ravel() + _ALIKE * np.hypot(*steps.T) / reach)].astype(int).tolist()
     )
-    return max(found, key=lambda each: (shared_cells(each, place), each.score), default=None)
+    is_alike = cv2.absdiff(frame.picture[slices(thing.box)], template).max(2) < _ALIKE
+    return last._replace(thing=thing, frame=frame), cv2.medianBlur(is_alike.view(np.uint8), 3) > 0
 
 
-def _things(logits: Float32Array, window: Box, least: float) -> Iterator[Detection]:
-    pieces = imaging.components(logits >= least)
-    for piece in (pieces == number for number in range(1, pieces.max() + 1)):
-        yield from filter(None, [cropped(piece.view(np.uint8), window, float(logits[piece].max()))])
+def _looked_at(expected: _Seen, is_alike: Mask | None, look: Look) -> _Seen | None:
+    """What a close look shows of a thing. is_alike: see `_matched`; None for a new one."""
+    place, former, frame, context = expected
+    (left, top, right, bottom), side = place.box, max(context, round(_AROUND * max(former.shape)))
+    x, y = (left + right) // 2, (top + bottom) // 2
+    logits = look(frame.bright, window := grown((x, y, x, y), side // 2, frame.grid) or place.box, _CLOSE)
+    if is_alike is not None:  # its last view calms its outline, bridges a blur, and keeps it from what it touches
+        distances = imaging.distance_transform(place.within(window) == 0) / np.sqrt(place.cells.sum())
+        logits -= _ELSEWHERE * (2 * distances).clip(max=1)
+        inside = logits[slices(place.box, window)]
+        inside += _MEMORY * imaging.smooth(is_alike.astype(np.float32), 1.5) * (former - inside)
+    found = [_Seen(*each, frame, context) for each in _things(logits, window)]
+    found = [each for each in found if each.thing.score >= _AGAIN and shared_cells(each.thing, place)]
+    return max(found, key=lambda each: shared_cells(each.thing, place), default=None)
+
+
+def _things(logits: Float32Array, window: Box) -> Iterator[tuple[Detection, Float32Array]]:
+    """Yield `_Seen.thing` and `_Seen.logits` of each thing in a window."""
+    pieces = imaging.components(logits > 0)
+    for number in 1 + np.flatnonzero(np.bincount(pieces.ravel())[1:] >= _LEAST):
+        rows, columns = box = imaging.box_of(piece := pieces == number, _ROOM)
+        cells, score = piece[box].astype(np.uint8), float(logits[piece].max())
+        yield Detection(window[0] + columns.start, window[1] + rows.start, cells, score), logits[box].copy()

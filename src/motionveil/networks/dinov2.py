@@ -19,11 +19,13 @@ TRUNK_PATH, HEAD_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.on
 PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trunk that the head reads
 OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
 CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion on people, from the same tokens
-HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", OWNERS_TOKENS[-1:]  # the same for the things that they hold
 CONTOURS_PATH = ASSETS / "dinov2_contours.onnx"  # the outline of one person, from the same tokens and a rough mask
 JOINTS_PATH = ASSETS / "dinov2_joints.onnx"  # their joints, from `PEOPLE_TOKENS` and that mask
-CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * 8  # along a side of its crop, and of its masks
+HELD_PATH = ASSETS / "dinov2_held.onnx"  # the things that people hold, from `PEOPLE_TOKENS` and colours
+FINE_CELLS = 8  # along a patch, in the outlines of things and of one person
+CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * FINE_CELLS  # along a side of the crop of a person, and of its masks
 JOINT_PIXELS, JOINT_CELLS, _HEATMAPS = 11 * PATCH, 11 * 4, 8  # the same for joints, and their kinds
+_HARMLESS, _HARMFUL = 1.0, 0.5  # logits by which it is to take some background for a thing, and some of a person
 
 
 class PersonMaps(NamedTuple):
@@ -75,8 +77,11 @@ class PersonClassifier:
         return self._maps(tokens), OwnerMaps(logits[0, ..., 0], embeddings[0])
 
     def things(self, image: UInt8Array, patches: int) -> Float32Array:
-        """Like a call, but returns the logits (h, w) of things that people can hold. What they wear is none."""
-        return np.asarray(self._held(self._tokens(image, patches)[-1])[0][0, ..., 0])
+        """Like a call, but returns the logits (2h, 2w) of things that people can hold. What they wear is none."""
+        tokens = self._tokens(image, patches)[-len(PEOPLE_TOKENS) :]
+        guide = imaging.resize_image(image, tuple(FINE_CELLS * each for each in tokens[0].shape[1:3])) / np.float32(255)
+        background, person, thing = np.moveaxis(self._held(*tokens, guide[None])[0][0], 2, 0)
+        return np.asarray(thing - np.logaddexp(background - _HARMLESS, person + _HARMFUL))
 
     def contour(self, crop: UInt8Array, masks: Mask) -> tuple[Float32Array, PersonMaps]:
         """The logits (72, 72) of one person in a square crop (n, n, 3) uint8 RGB, and the maps of the crop.

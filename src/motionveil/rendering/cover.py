@@ -53,21 +53,20 @@ def cover_landmarks(covered: Mask, person: Silhouette | Detection) -> None:
 def protected(people: Iterable[Subject], objects: Mask, margin: float, *, is_given: bool = True) -> Mask:
     """The cells of people that stay covered whatever a mask of objects (rows, columns) says. It may have slipped.
 
-    These are heads, the fringe of those whose head is unknown, and all of somebody who is mostly in the mask. Unless a
-    user has given it, a quarter of them counts as most, and so does any part if their head is unknown.
+    These are heads, and all of somebody who is mostly in the mask. If a user has given it, so is the fringe of those
+    whose head is unknown. If not, DINOv2 has seen nobody in it; still, so is the silhouette of a figure without a head,
+    and a quarter of somebody with one counts as most.
     """
     grid, cells = (objects.shape[0], objects.shape[1]), np.zeros_like(objects)
     for person in people:
         for view in person.views:
-            body, parts = (
-                view.without_guesses().silhouette_in(whole(grid)),
-                (*HEAD, FRINGE) if view.head is None else HEAD,
-            )
-            most = 0.5 if is_given else 0.0 if view.head is None else 0.25
-            is_taken = (body & objects).sum() >= most * body.sum()
-            parts = tuple(range(1, FRINGE + 1)) if is_taken else parts
+            body = view.without_guesses().silhouette_in(whole(grid))
+            parts = (*HEAD, FRINGE) if is_given and view.head is None else HEAD
+            is_taken = (body & objects).sum() > (0.5 if is_given or view.head is None else 0.25) * body.sum()
+            parts = tuple(range(1, FRINGE + 1)) if is_taken or (is_given and not body.any()) else parts
             # What is probably nobody, and only assumed to be there, gives way to an object that is seen.
             cells |= cells_of([view], grid, parts if view.number or not view.is_assumed else HEAD, margin)
+            cells |= body & bool(view.number and view.head is None and not is_given)
         known = (each for view in person.views for each in (view.head, view.former_head))
         if heads := [each for each in (person.head(), *known) if each is not None]:
             path, radius = np.rint([*heads, heads[0]])[:, :2].astype(np.int32), max(each[2] for each in heads)

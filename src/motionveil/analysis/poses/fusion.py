@@ -36,7 +36,7 @@ from ..plausibility import has_face, has_loose_head, share_beyond_bones, with_co
 from ..squares import pieces_of, square_of_silhouette
 from ..verification import Prober, with_turn
 from .affinity import SKULL
-from .grafting import with_limbs_of, with_mapped_limbs
+from .grafting import with_limbs_of, with_mapped_limbs, with_settled_joints
 from .looks import is_inside
 from .parsing import JointMaps, Trunk, as_rows, trunk_in
 
@@ -44,9 +44,10 @@ _MOST, _CELLS = 24, 40  # people in a frame who get a look, the largest first; a
 _ROOM = 3  # cells by which that look is wider than usual
 _CLOSE_UP = 0.12  # radius of a head, relative to that look, from which too little of a body is in it
 _MEMORY = 3.0  # seconds for which joints or a face prove that a track is a person
-_TRUNK, _ASTRAY = 0.48, 0.62  # least support of a trunk, and the share of it below which another is misplaced
+_TRUNK, _ASTRAY = 0.44, 0.62  # least support of a trunk, and the share of it below which another is misplaced
 _SAME = 0.8  # distance up to which two heads are one, in their radii
 _IN_VIEW, _UNEXPLAINED = 0.6, 0.22  # the least share of a trunk, and the largest of a torso; see `_fits`
+_LITTLE = 0.09  # upper arms; a quarter of the width of the cover of a limb
 _GAP = 0.7  # seconds for which lost limbs last, as they would if the gap were bridged
 _TORSO = 1 + BODY_PARTS.index("torso")
 Mapper = Callable[[UInt8Array, Mask], Float32Array]  # see `PersonClassifier.joints`
@@ -81,14 +82,25 @@ class Fusion:
         return replace(keyframe, detections=tuple(people))
 
     def _fused(self, person: Detection, others: Sequence[Detection], finder: Finder) -> Detection:
-        """Before anything changes, a look in the mirror must bear it out."""
+        """Before anything is replaced, a look in the mirror must bear it out."""
         square = square_of_silhouette(person, _ROOM)
         crop, masks = finder.crop(square, 2 * JOINT_PIXELS), masks_in(square, person, others)
         maps = JointMaps(self._mapper(crop, masks), square)
-        if with_mapped_joints(person, others, maps, finder.grid) is person:
-            return person
-        maps = maps.with_mirror_image(self._mapper(crop[:, ::-1].copy(), masks[:, ::-1]))
-        return with_mapped_joints(person, others, maps, finder.grid)
+        if with_mapped_joints(person, others, maps, finder.grid) is not person:
+            maps = maps.with_mirror_image(self._mapper(crop[:, ::-1].copy(), masks[:, ::-1]))
+            person = with_mapped_joints(person, others, maps, finder.grid)
+        return _settled(person, maps, finder.grid) if person.has_joints else person
+
+
+def _settled(person: Detection, maps: JointMaps, grid: tuple[int, int]) -> Detection:
+    """Somebody `with_settled_joints`. Limbs that move by more than a little stay covered where they were."""
+    found = replace(person, keypoints=(keypoints := with_settled_joints(former := np.array(person.keypoints), maps)))
+    if has_loose_head(found):
+        return person
+    has_moved = np.hypot(*(keypoints - former)[:, :2].T) > _LITTLE * reach_of(former)
+    still = [limb for limb in LIMBS if not has_moved[limb].any()]
+    former[[limb[1] for limb in still], 2] = 0
+    return found if len(still) == len(LIMBS) else with_covered(found, former, None, grid)
 
 
 def _shows_body(person: Detection) -> bool:

@@ -7,7 +7,22 @@ from collections.abc import Sequence
 import numpy as np
 
 from ..._core.types import Float32Array
-from ...scene.keypoints import BODY, CLEAR, HANDS, HIP, PINKY, SHOULDER, TOE, VISIBLE, direction, reach_of
+from ...scene.keypoints import (
+    ANKLE,
+    BODY,
+    CLEAR,
+    ELBOW,
+    HANDS,
+    HIP,
+    KNEE,
+    PINKY,
+    SHOULDER,
+    TOE,
+    VISIBLE,
+    WRIST,
+    direction,
+    reach_of,
+)
 from ...scene.scene import Detection
 from ..bodies import GROWTH
 from .looks import is_inside
@@ -17,6 +32,7 @@ _HINT, _LIMB, _ELSEWHERE = 0.04, 0.27, 0.4  # least support of a limb: as a gues
 _LEAD = 0.22  # by which it must exceed that of a limb that the pose network has seen
 _NEAR = {SHOULDER: 0.6, HIP: 0.45}  # distances up to which both networks mean the same arm or leg
 _FAINTLY = 0.35  # the same if the pose network has hardly seen it
+_SLACK, _PEAK = 0.13, 0.15  # distance that a joint may keep from a peak, and the least height of that
 _JOINED = 0.7  # the same for a shoulder or a hip
 _PROFILE = 0.6  # width of the shoulders below which the far arm is mostly hidden
 _HAND = 0.28 + 0.05j, 0.28 - 0.05j, 0.2 - 0.08j  # little finger, index and thumb from the wrist, along the forearm
@@ -52,6 +68,19 @@ def with_mapped_limbs(
                 rest[:, :2], rest[:, 3] = as_rows(_with_ends(limbs[side, 1:], root, maps, reach)), joints[side, 0, 3]
                 rest[0, 2] = max(rest[0, 2], CLEAR * (support[side, 0] > _LIMB))
             rest[:, 2] = rest[:, 2].clip(CLEAR * is_taken)
+    return keypoints
+
+
+def with_settled_joints(keypoints: Float32Array, maps: JointMaps) -> Float32Array:
+    """Keypoints (64, 4) that are near the peaks of maps. The two networks err in different ways."""
+    keypoints, points, reach = keypoints.copy(), keypoints[:, :2] @ (1, 1j), reach_of(keypoints)
+    is_free = np.array([not keypoints[each].any() for each in HANDS])
+    for joint in SHOULDER, ELBOW, WRIST, HIP, KNEE, ANKLE:
+        steps = (peaks := maps.settled(joint, pair := points[joint : joint + 2], _FAINTLY * reach)) - pair
+        steps *= (maps.heat(joint, peaks) > _PEAK) * (1 - _SLACK * reach / abs(steps).clip(_SLACK * reach))
+        steps *= (keypoints[joint : joint + 2, 2] >= VISIBLE) & (is_free | (joint != WRIST))
+        moving = keypoints[joint : {WRIST: HIP, ANKLE: BODY.stop}.get(joint, joint + 2)]
+        moving[:, :2] += as_rows(np.resize(steps, len(moving)))
     return keypoints
 
 
