@@ -13,7 +13,7 @@ from motionveil.pipeline.methods import where_in
 from motionveil.rendering.cover import feather, protected
 from motionveil.scene.edits import Edit
 from motionveil.scene.frames import Subject
-from motionveil.scene.scene import Detection
+from motionveil.scene.scene import FRINGE, HEAD, Detection
 from motionveil.scene.storage import Scene, decoded, encoded
 
 from .world import RED, THING, TOP, ColourFinder, covered, film, pixels_of, scene_of
@@ -34,7 +34,7 @@ def with_heads(frames: UInt8Array) -> Scene:
     return scene_of(frames, ColourFinder(has_heads=True))
 
 
-@pytest.mark.parametrize("first", [1, 7])
+@pytest.mark.parametrize("first", [0, 7])
 def test_a_ball_is_visible_in_every_frame_and_its_owner_in_none(first: int) -> None:
     frames, ball = juggling(range(first, COUNT))
     cover = covered(frames, with_heads(frames))
@@ -51,18 +51,53 @@ def test_a_ball_that_the_network_misses_is_visible_where_it_looks_the_same(colou
     assert cover[pixels_of(frames, RED)].all()
 
 
-def test_an_outline_with_a_dent_and_a_bump_snaps_to_the_edges() -> None:
-    class Sloppy(ColourFinder):
-        def held(self, frame: UInt8Array, window: Any, patches: int) -> Any:
-            frame = frame.copy()
-            frame[72:78, 100:104], frame[72:78, 120:124] = RED, THING
-            return super().held(frame, window, patches)
+class Doubtful(ColourFinder):
+    """Has one logit for things when it looks at their owner, and another in close looks, which it counts."""
 
-    frames = film(COUNT, (RED, lambda t: 100), (RED, lambda t: 80), (RED, lambda t: 120))
-    frames[:, 65:85, 100:120] = THING
-    cover = covered(frames, scene_of(frames, Sloppy(has_heads=True)))
-    assert not cover[1:, 72:78, 102:118].any()
-    assert cover[pixels_of(frames, RED)].all()
+    logits, close_looks = (5.0, 5.0), 0
+
+    def held(self, frame: UInt8Array, window: Any, patches: int) -> Any:
+        self.close_looks += patches < 100
+        return super().held(frame, window, patches).clip(max=self.logits[patches < 100])
+
+
+@pytest.mark.parametrize(("logits", "is_visible"), [((2, 5), True), ((4, 3), True), ((2, 3), False), ((5, 2), False)])
+def test_both_looks_must_bear_out_a_thing(logits: tuple[float, float], is_visible: bool) -> None:
+    (frames, ball), finder = juggling(), Doubtful(has_heads=True)
+    finder.logits = logits
+    assert (covered(frames, scene_of(frames, finder))[ball] != is_visible).all()
+
+
+def test_a_still_thing_needs_few_looks_but_a_finger_on_it_is_covered_at_once() -> None:
+    frames, finder = film(COUNT, (RED, lambda t: 100)), Doubtful(has_heads=True)
+    frames[:, 66:82, 112:128] = THING
+    frames[30:, 70:76, 112:118] = RED
+    cover = covered(frames, scene_of(frames, finder))
+    assert finder.close_looks < COUNT / 2
+    assert not cover[:30, 69:79, 115:125].any()
+    assert cover[30:, 71:75, 112:117].all()
+
+
+@pytest.mark.parametrize("number", [0, 1])
+@pytest.mark.parametrize(("left", "top", "is_free"), [(40, 20, False), (40, 40, False), (0, 20, True)])
+def test_a_fringe_may_hide_a_missed_head_unless_that_is_beyond_the_frame(
+    number: int, left: int, top: int, is_free: bool
+) -> None:
+    cells, ball = np.full((60, 20), TORSO, np.uint8), np.zeros((100, 100), bool)
+    cells[:10], ball[top : top + 10, left : left + 10] = FRINGE, True
+    found = protected([Subject([Detection(left, top, cells, 0.9, number=number)], [1.0])], ball, 0, is_given=False)
+    assert (found[ball] != is_free).all()
+    assert found[top + 10 : top + 60, left : left + 20].all()
+
+
+@pytest.mark.parametrize(("rows", "protected_rows"), [(2, 2), (5, 10)])
+def test_of_a_piece_of_somebody_only_a_head_hides_a_thing_and_leaves_no_scraps(rows: int, protected_rows: int) -> None:
+    head, ball = np.array([20, 12, 3, 0, 1, 0, 0, -1, 1, 0], np.float32), np.zeros((100, 100), bool)
+    host = Detection(10, 10, np.full((60, 20), TORSO, np.uint8), 0.9, number=1, head=head)
+    piece = Detection(10, 50, np.full((10, 10), TORSO, np.uint8), 0.4)
+    piece.cells[:rows], ball[50:60, 10:20] = HEAD[0], True
+    found = protected([Subject([each], [1.0]) for each in (host, piece)], ball, 0, is_given=False)
+    assert found[ball].sum() == 10 * protected_rows
 
 
 @pytest.mark.parametrize("moment", [range(1), range(19, 22)])

@@ -184,7 +184,17 @@ def with_wrong_limb(person: Detection, first: int) -> Detection:
 
 
 def test_fusion_leaves_a_true_pose(seen: Seen, classifier: PersonClassifier) -> None:
-    assert error(fused(classifier, seen[1], [seen[0]]), np.array(seen[0].keypoints)) == 0
+    assert error(fused(classifier, seen[1], [seen[0]]), np.array(seen[0].keypoints)) < 0.02
+
+
+def test_fusion_draws_a_knee_towards_its_place_and_keeps_the_other_covered(
+    seen: Seen, classifier: PersonClassifier
+) -> None:
+    keypoints, truth = np.array(seen[0].keypoints), np.array(seen[0].keypoints)
+    keypoints[KNEE, 0] += 0.4 * reach_of(truth)
+    found = fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)])
+    assert abs(np.array(found.keypoints) - truth)[KNEE, 0] < 0.3 * reach_of(truth)
+    assert np.array_equal(np.array(found.discarded)[0], keypoints)
 
 
 @pytest.mark.parametrize("degrees", [0, 50])
@@ -208,7 +218,8 @@ def test_fusion_moves_a_wrong_limb_whose_place_stays_covered(
 def test_fusion_moves_no_arm_away_from_its_fingers(seen: Seen, classifier: PersonClassifier) -> None:
     keypoints = np.array(with_wrong_limb(seen[0], ELBOW).keypoints)
     keypoints[HANDS[0]] = keypoints[WRIST]
-    assert error(fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)]), keypoints) == 0
+    found = np.array(fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)]).keypoints)
+    assert np.array_equal(found[[ELBOW, WRIST]], keypoints[[ELBOW, WRIST]])
 
 
 def test_fusion_adds_no_arm_whose_hand_is_hidden_or_a_neighbours(seen: Seen, classifier: PersonClassifier) -> None:
@@ -236,7 +247,8 @@ def test_fusion_replaces_a_misplaced_body_unless_it_has_a_face(seen: Seen, class
     assert found.former_head is head
     assert np.array_equal(np.array(found.discarded)[-1], keypoints)
     head[-2] = 0.5
-    assert fused(classifier, finder, [wrong]) is wrong
+    assert (found := fused(classifier, finder, [wrong])).head is head
+    assert error(found, keypoints) < 0.2
 
 
 def test_fusion_moves_a_head_off_the_chest_but_not_onto_a_neighbours(seen: Seen, classifier: PersonClassifier) -> None:

@@ -34,12 +34,12 @@ _AROUND, _CONTEXT = 2.2, 0.4  # least sides of a close look, relative to the len
 _SIDE = 56  # the same in cells
 _PEOPLE, _THINGS = 4, 6  # the most who are searched, and the most that are followed
 _LARGE, _LEAST = 0.25, 20  # least length of somebody who is searched, relative to the short side; and cells of a thing
-_GROWTH = 3.0  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
-_ALIKE, _SAME = 18, 0.98  # levels by which a cell may change, and the share of such cells from which no look is needed
+_GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
+_ALIKE, _SAME = 18, 0.99  # levels by which a cell may change, and the share of such cells from which no look is needed
 _MEMORY, _ROOM = 0.65, 3  # weight of the last logits in these cells, and the cells around a thing that have any
 _ELSEWHERE = 2.0  # logits by which a thing is less likely where it is not expected
 _BADGE, _ENCLOSED = 0.2, 0.75  # of what is worn: its size relative to its owner's, and their share of its surroundings
-_WITNESSES = 3  # least number of looks for that median
+_WITNESSES, _FRAMES = 3, 30  # least number of looks for that median; or of frames, in slow motion
 _PAUSE, _PATIENCE = 0.13, 0.3  # the most seconds between looks; and those for which a thing may be lost, and must last
 Look = Callable[[UInt8Array, Box, int], Float32Array]  # the logits of things in a window, seen with so many patches
 
@@ -72,8 +72,8 @@ def with_held(keyframes: Iterator[Keyframe], stretches: Iterable[Sequence[Frame]
         covered = union((one for each in batch for one in each.detections if one.label == PERSON), last.grid)
         hints, vetoed = _searched(last, batch[-1].detections, look)
         paths = [[*_followed(each, frames, look)] for each in known if frames[0].flow is not None]
-        paths, known = [each if _lasts(each, last, vetoed) else _while_sure(each) for each in paths], []
-        for path in (each for each in paths if _lasts(each, last, vetoed) and _is_new(each[-1], known)):
+        paths, known = [_borne_out(each, last, vetoed) for each in paths if each], []
+        for path in (each for each in paths if _lasts(each, last) and _is_new(each[-1], known)):
             known += path[-1:] if any(_share(each, covered) for each in path) else ()
         for hint in (each for each in hints if len(known) < _THINGS and _is_new(each, known)):
             least, seen = max(_SURE, _PROOF - hint.thing.score), _looked_at(hint, None, look)
@@ -98,24 +98,34 @@ def _with_first_frames(stretches: Iterable[Sequence[Frame]]) -> Iterator[Sequenc
 def _median(path: Sequence[_Seen]) -> float:
     """That of the scores of a thing; 0 if it was seen too briefly."""
     scores = [each.thing.score for each in path if each.thing.score]
-    is_brief = len(scores) < _WITNESSES or abs(path[-1].frame.time - path[0].frame.time) < _PATIENCE
-    return 0.0 if is_brief else float(np.median(scores))
+    if len(path) < _FRAMES and (len(scores) < _WITNESSES or abs(path[-1].frame.time - path[0].frame.time) < _PATIENCE):
+        return 0.0
+    return float(np.median(scores or [0]))
 
 
-def _lasts(path: Sequence[_Seen], last: Frame, vetoed: Mask) -> bool:
-    return _median(path) >= _SURE and last.time - path[-1].frame.time <= _PATIENCE and _share(path[-1], vetoed) < 1
+def _lasts(path: Sequence[_Seen], last: Frame) -> bool:
+    return _median(path) >= _SURE and last.time - path[-1].frame.time <= _PATIENCE
 
 
-def _while_sure(path: Iterable[_Seen]) -> list[_Seen]:
+def _borne_out(path: list[_Seen], last: Frame, vetoed: Mask) -> list[_Seen]:
+    """What may be shown of a known thing. If it ends where nothing is held, there is no telling when it slipped."""
+    if path[-1].frame is last and _share(path[-1], vetoed) > 0.8:
+        return []
+    return path if _lasts(path, last) else _while_sure(path)
+
+
+def _while_sure(path: Sequence[_Seen]) -> list[_Seen]:
     """Before a thing is lost, its outline tends to slip onto whatever is near."""
-    return [*takewhile(lambda each: not 0 < each.thing.score < _SURE, path)]
+    sure = [index for index, each in enumerate(path) if each.thing.score >= _SURE]
+    end = sure[-1] if _median(path) >= _SURE else 0
+    return [*path[:end], *takewhile(lambda each: not 0 < each.thing.score < _SURE, path[end:])]
 
 
 def _unless_worn(path: Sequence[_Seen], keyframes: Sequence[Keyframe]) -> list[_Seen]:
-    """The views in which a thing is not `_is_worn`; none if they are few, as it would blink."""
+    """The views in which a thing is not `_is_worn`; none unless they are the most, as a badge can swing out."""
     people = {each.index - back: each.detections for each in keyframes for back in range(len(each.times))}
     free = [each for each in path if not _is_worn(each.thing, people[each.frame.index])]
-    return free if 3 * len(free) > len(path) else []
+    return free if 2 * len(free) > len(path) else []
 
 
 def _is_new(seen: _Seen, known: Iterable[_Seen]) -> bool:
@@ -165,7 +175,7 @@ def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_See
             return
         expected, is_alike = _matched(last, frame)
         if seconds < _PAUSE and is_alike[last.thing.cells > 0].mean() >= _SAME:
-            yield expected._replace(thing=replace(expected.thing, score=0))
+            yield expected._replace(thing=replace(expected.thing, cells=last.thing.cells * is_alike, score=0))
         elif (seen := _looked_at(expected, is_alike, look)) and seen.thing.cells.sum() <= largest:
             yield (last := seen)
 

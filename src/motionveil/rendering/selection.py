@@ -230,7 +230,7 @@ class Selection:
         assert clip.opacity is not None
         kept = objects.astype(np.float32)
         for mask, frame in zip(kept, frames, strict=True):
-            people = (each for each in frame.subjects if each.views[0].label == PERSON)
+            people = [each for each in frame.subjects if each.views[0].label == PERSON]
             on_grid, margin = imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid)
             cells = protected(people, on_grid, margin, is_given=is_given)
             for _, thing in self._things(frame.subjects, frame.grid):

@@ -98,9 +98,10 @@ def _settled(person: Detection, maps: JointMaps, grid: tuple[int, int]) -> Detec
     if has_loose_head(found):
         return person
     has_moved = np.hypot(*(keypoints - former)[:, :2].T) > _LITTLE * reach_of(former)
-    still = [limb for limb in LIMBS if not has_moved[limb].any()]
+    still = [limb for limb in LIMBS if not has_moved[[limb[0] - 2, *limb]].any()]
     former[[limb[1] for limb in still], 2] = 0
-    return found if len(still) == len(LIMBS) else with_covered(found, former, None, grid)
+    covered = replace(with_covered(found, former, None, grid), discarded=found.discarded)
+    return found if len(still) == len(LIMBS) else covered.discarding(np.array(person.keypoints))
 
 
 def _shows_body(person: Detection) -> bool:

@@ -79,6 +79,7 @@ def with_settled_joints(keypoints: Float32Array, maps: JointMaps) -> Float32Arra
         steps = (peaks := maps.settled(joint, pair := points[joint : joint + 2], _FAINTLY * reach)) - pair
         steps *= (maps.heat(joint, peaks) > _PEAK) * (1 - _SLACK * reach / abs(steps).clip(_SLACK * reach))
         steps *= (keypoints[joint : joint + 2, 2] >= VISIBLE) & (is_free | (joint != WRIST))
+        steps *= abs(steps) < _JOINED * reach
         moving = keypoints[joint : {WRIST: HIP, ANKLE: BODY.stop}.get(joint, joint + 2)]
         moving[:, :2] += as_rows(np.resize(steps, len(moving)))
     return keypoints
