@@ -56,7 +56,7 @@ def test_the_head_for_held_things_tells_them_from_people(tmp_path: Path) -> None
 
 
 def test_a_thing_is_outlined_in_front_of_its_owner_and_tiny_people_are_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
-    def logits_in(segmenter: None, image: np.ndarray, boxes: np.ndarray) -> torch.Tensor:
+    def logits_in(segmenter: None, image: np.ndarray, boxes: np.ndarray) -> object:
         return torch.tensor(np.multiply.outer([9.0, 1.0], image[..., 0]))
 
     monkeypatch.setattr("recipes.dinov2.coco.logits_in", logits_in)
