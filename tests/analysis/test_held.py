@@ -61,7 +61,7 @@ class Doubtful(ColourFinder):
         return super().held(frame, window, patches).clip(max=self.logits[patches < 100])
 
 
-@pytest.mark.parametrize(("logits", "is_visible"), [((2, 5), True), ((4, 3), True), ((2, 3), False), ((5, 2), False)])
+@pytest.mark.parametrize(("logits", "is_visible"), [((3, 5), True), ((4, 4), True), ((2, 4), False), ((5, 3), False)])
 def test_both_looks_must_bear_out_a_thing(logits: tuple[float, float], is_visible: bool) -> None:
     (frames, ball), finder = juggling(), Doubtful(has_heads=True)
     finder.logits = logits

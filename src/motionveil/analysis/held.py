@@ -27,8 +27,8 @@ from ..scene.scene import (
 from .keyframes import Frame
 
 _VETO, _HINT = -3.0, 1.0  # logits in a look at somebody: below which a thing is given up, and from which one is tried
-_AGAIN, _SURE = 1.2, 2.6  # those in close looks: the least in any, and the least median in a stretch
-_PROOF = 6.4  # least sum of both for a new thing; with less, a cuff, a skirt or white hair can pass
+_AGAIN, _SURE = 1.8, 2.6  # those in close looks: the least in any, and the least median in a stretch
+_NEW, _PROOF = 3.6, 7.0  # the latter for a new thing, and its sum with the first look; below, cuffs and hair pass
 _SEARCH, _CLOSE = 200, 81  # patches of these looks
 _AROUND, _CONTEXT = 2.2, 0.4  # least sides of a close look, relative to the lengths of a thing and of its owner
 _SIDE = 56  # the same in cells
@@ -37,7 +37,7 @@ _LARGE, _LEAST = 0.25, 20  # least length of somebody who is searched, relative 
 _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
 _ALIKE, _SAME = 18, 0.99  # levels by which a cell may change, and the share of such cells from which no look is needed
 _MEMORY, _ROOM = 0.65, 3  # weight of the last logits in these cells, and the cells around a thing that have any
-_ELSEWHERE = 2.0  # logits by which a thing is less likely where it is not expected
+_ELSEWHERE = 4.0  # logits by which a thing is less likely where it is not expected
 _BADGE, _ENCLOSED = 0.2, 0.75  # of what is worn: its size relative to its owner's, and their share of its surroundings
 _WITNESSES, _FRAMES = 3, 30  # least number of looks for that median; or of frames, in slow motion
 _PAUSE, _PATIENCE = 0.13, 0.3  # the most seconds between looks; and those for which a thing may be lost, and must last
@@ -76,7 +76,7 @@ def with_held(keyframes: Iterator[Keyframe], stretches: Iterable[Sequence[Frame]
         for path in (each for each in paths if _lasts(each, last) and _is_new(each[-1], known)):
             known += path[-1:] if any(_share(each, covered) for each in path) else ()
         for hint in (each for each in hints if len(known) < _THINGS and _is_new(each, known)):
-            least, seen = max(_SURE, _PROOF - hint.thing.score), _looked_at(hint, None, look)
+            least, seen = max(_NEW, _PROOF - hint.thing.score), _looked_at(hint, None, look)
             if seen is None or seen.thing.score < least or not _is_new(seen, known):
                 continue
             if _median(path := [seen, *_followed(seen, frames[-2::-1], look)]) >= least:
@@ -203,7 +203,7 @@ def _looked_at(expected: _Seen, is_alike: Mask | None, look: Look) -> _Seen | No
     logits = look(frame.bright, window := grown((x, y, x, y), side // 2, frame.grid) or place.box, _CLOSE)
     if is_alike is not None:  # its last view calms its outline, bridges a blur, and keeps it from what it touches
         distances = imaging.distance_transform(place.within(window) == 0) / np.sqrt(place.cells.sum())
-        logits -= _ELSEWHERE * (2 * distances).clip(max=1)
+        logits -= _ELSEWHERE * (3 * distances).clip(max=1)
         inside = logits[slices(place.box, window)]
         inside += _MEMORY * imaging.smooth(is_alike.astype(np.float32), 1.5) * (former - inside)
     found = [_Seen(*each, frame, context) for each in _things(logits, window)]
