@@ -63,9 +63,9 @@ class Doubtful(ColourFinder):
 
 @pytest.mark.parametrize(("logits", "is_visible"), [((3, 5), True), ((4, 4), True), ((2, 4), False), ((5, 3), False)])
 def test_both_looks_must_bear_out_a_thing(logits: tuple[float, float], is_visible: bool) -> None:
-    frames, finder = film(COUNT, (RED, lambda t: 100)), Doubtful(has_heads=True)
-    frames[:, 66:82, 112:128], finder.logits = THING, logits
-    assert (covered(frames, scene_of(frames, finder))[:, 69:79, 115:125] != is_visible).all()
+    (frames, ball), finder = juggling(), Doubtful(has_heads=True)
+    finder.logits = logits
+    assert (covered(frames, scene_of(frames, finder))[ball] != is_visible).all()
 
 
 def test_a_still_thing_needs_few_looks_but_a_finger_on_it_is_covered_at_once() -> None:

@@ -169,21 +169,23 @@ def _searched(frame: Frame, detections: Iterable[Detection], look: Look) -> tupl
 
 def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_Seen]:
     """Yield a thing in those of the frames in which it is seen, until it is lost."""
-    largest = _GROWTH * last.thing.cells.sum()
+    largest, place = _GROWTH * last.thing.cells.sum(), last.thing.box
     for frame in frames:
         if (seconds := abs(frame.time - last.frame.time)) > _PATIENCE:
             return
-        expected, is_alike = _matched(last, frame)
+        expected, is_alike = _matched(last, place, frame)
         if seconds < _PAUSE and is_alike[last.thing.cells > 0].mean() >= _SAME:
+            place = expected.thing.box
             yield expected._replace(thing=replace(expected.thing, cells=last.thing.cells * is_alike, score=0))
         elif (seen := _looked_at(expected, is_alike, look)) and seen.thing.cells.sum() <= largest:
+            place = seen.thing.box
             yield (last := seen)
 
 
-def _matched(last: _Seen, frame: Frame) -> tuple[_Seen, Mask]:
-    """A thing moved to where another frame is most like it, and the cells of its box that look the same there."""
+def _matched(last: _Seen, place: Box, frame: Frame) -> tuple[_Seen, Mask]:
+    """A thing moved to its best match near a place in another frame, and the cells of its box that look the same there."""
     box, template = last.thing.box, last.frame.picture[slices(last.thing.box)]
-    window = grown(box, reach := max(last.logits.shape) // 2 + _ROOM, frame.grid) or box
+    window = grown(place, reach := max(last.logits.shape) // 2 + _ROOM, frame.grid) or box
     mask = imaging.dilate(last.thing.cells > 0, 1).view(np.uint8)
     errors = cv2.matchTemplate(frame.picture[slices(window)], template, cv2.TM_SQDIFF, mask=mask) / mask.sum()
     steps = (imaging.pixel_grid(*errors.shape) + window[:2] - box[:2]).reshape(-1, 2)
