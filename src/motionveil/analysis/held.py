@@ -183,7 +183,7 @@ def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_See
 
 
 def _matched(last: _Seen, place: Box, frame: Frame) -> tuple[_Seen, Mask]:
-    """A thing moved to its best match near a place in another frame, and the cells of its box that look the same there."""
+    """A thing moved to its best match near a place in another frame, and which of its cells look the same."""
     box, template = last.thing.box, last.frame.picture[slices(last.thing.box)]
     window = grown(place, reach := max(last.logits.shape) // 2 + _ROOM, frame.grid) or box
     mask = imaging.dilate(last.thing.cells > 0, 1).view(np.uint8)
