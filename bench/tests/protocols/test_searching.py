@@ -273,7 +273,10 @@ def test_what_does_not_fit_is_said(root: Path, toml: Path, tmp_path: Path, monke
         _search(toml, root, tmp_path)
 
 
-def test_from_the_command_line(root: Path, toml: Path, tmp_path: Path, made_up: Callable[[int], None]) -> None:
+def test_from_the_command_line(
+    root: Path, toml: Path, tmp_path: Path, made_up: Callable[[int], None], caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO", "motionveil")  # as `main` does; otherwise the summary is left out
     arguments = [
         "search", str(toml), "--root", str(root), "--work", str(tmp_path / "work"), "--threads", "1",
         "--results", str(tmp_path / "trials.jsonl"), "-o", str(tmp_path / "found.toml"),
