@@ -10,7 +10,8 @@ from motionveil.analysis.gaps import carried
 from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
-from motionveil.rendering.cover import cells_of, protected
+from motionveil.rendering.cover import cells_of
+from motionveil.rendering.objects import protected
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, HEAD, Box, Detection, Keyframe, slices, whole
 

@@ -10,7 +10,8 @@ from motionveil import Rectangle
 from motionveil._core.types import Mask, UInt8Array
 from motionveil.analysis.sources import TORSO
 from motionveil.pipeline.methods import where_in
-from motionveil.rendering.cover import feather, protected
+from motionveil.rendering.cover import feather
+from motionveil.rendering.objects import protected
 from motionveil.scene.edits import Edit
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, HEAD, Detection
@@ -157,3 +158,30 @@ def test_the_outline_of_a_thing_is_softened_only_inwards() -> None:
     feather(soft := mask.copy(), 2)
     assert (soft <= mask).all()
     assert 0 < soft[20, 40] < soft[21, 40] < soft[25, 40] == 1
+
+
+@pytest.mark.parametrize(("step", "is_held"), [(25, False), (90, True)])
+def test_an_outline_must_follow_an_edge(step: int, is_held: bool) -> None:
+    frames = film(COUNT, (RED, lambda t: 100))
+    frames[:, 60:94, 108:142] = np.add(THING, (step, 0, 0))
+    frames[:, 67:87, 115:135] = THING
+    assert any(each.held is not None for each in with_heads(frames).keyframes()) == is_held
+
+
+class Retracting(ColourFinder):
+    """After its first search, it has this logit for things, except in close looks."""
+
+    logit, searches = 0.0, 0
+
+    def held(self, frame: UInt8Array, window: Any, patches: int) -> Any:
+        self.searches += patches > 100
+        return super().held(frame, window, patches).clip(max=self.logit if patches > 100 and self.searches > 1 else 5)
+
+
+@pytest.mark.parametrize(("logit", "is_visible"), [(-1, True), (-4, False)])
+def test_a_known_thing_outlasts_a_doubtful_search_but_not_a_veto(logit: float, is_visible: bool) -> None:
+    (frames, ball), finder = juggling(), Retracting(has_heads=True)
+    finder.logit = logit
+    cover = covered(frames, scene_of(frames, finder))
+    assert not cover[5][ball[5]].any()
+    assert (cover[30:][ball[30:]] != is_visible).all()

@@ -28,7 +28,7 @@ from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.analysis.sources import TORSO
 from motionveil.networks.hub_detector import FILES, folder_of
 from motionveil.pipeline.following import FOLLOWER, follow_objects
-from motionveil.rendering.cover import protected
+from motionveil.rendering.objects import protected
 from motionveil.rendering.selection import Pick
 from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, Detection

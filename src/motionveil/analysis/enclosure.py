@@ -13,8 +13,8 @@ from typing import NamedTuple
 import numpy as np
 
 from ..imaging import dilate
+from ..scene.context import with_context
 from ..scene.scene import Detection, Keyframe, intersection
-from .context import with_context
 from .tuning import CERTAIN, INSTANT
 from .votes.voters import is_drawn
 

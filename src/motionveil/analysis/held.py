@@ -38,6 +38,7 @@ _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, 
 _ALIKE, _SAME = 18, 0.99  # levels by which a cell may change, and the share of such cells from which no look is needed
 _MEMORY, _ROOM = 0.65, 3  # weight of the last logits in these cells, and the cells around a thing that have any
 _ELSEWHERE = 4.0  # logits by which a thing is less likely where it is not expected
+_EDGE, _RIM = 45, 4  # least `_contrast`, as an outline that follows no edge is a guess; and the cells across a rim
 _BADGE, _ENCLOSED = 0.2, 0.75  # of what is worn: its size relative to its owner's, and their share of its surroundings
 _WITNESSES, _FRAMES = 3, 30  # least number of looks for that median; or of frames, in slow motion
 _PAUSE, _PATIENCE = 0.13, 0.3  # the most seconds between looks; and those for which a thing may be lost, and must last
@@ -109,7 +110,7 @@ def _lasts(path: Sequence[_Seen], last: Frame) -> bool:
 
 def _borne_out(path: list[_Seen], last: Frame, vetoed: Mask) -> list[_Seen]:
     """What may be shown of a known thing. If it ends where nothing is held, there is no telling when it slipped."""
-    if path[-1].frame is last and _share(path[-1], vetoed) > 0.8:
+    if last.time - path[-1].frame.time <= _PAUSE and _share(path[-1], vetoed) > 0.8:
         return []
     return path if _lasts(path, last) else _while_sure(path)
 
@@ -210,7 +211,16 @@ def _looked_at(expected: _Seen, is_alike: Mask | None, look: Look) -> _Seen | No
         inside += _MEMORY * imaging.smooth(is_alike.astype(np.float32), 1.5) * (former - inside)
     found = [_Seen(*each, frame, context) for each in _things(logits, window)]
     found = [each for each in found if each.thing.score >= _AGAIN and shared_cells(each.thing, place)]
-    return max(found, key=lambda each: shared_cells(each.thing, place), default=None)
+    best = max(found, key=lambda each: shared_cells(each.thing, place), default=None)
+    return best if best and _contrast(best.thing, frame.picture) >= _EDGE else None
+
+
+def _contrast(thing: Detection, picture: UInt8Array) -> float:
+    """That in the clearest fifth of the rim of a thing, in levels of RGB. picture: see `Frame`."""
+    own, colours = thing.cells > 0, cv2.cvtColor(picture[slices(thing.box)], cv2.COLOR_YCrCb2RGB)
+    steps = cv2.morphologyEx(colours, cv2.MORPH_GRADIENT, np.ones((5, 5), np.uint8)).max(2)
+    rim = own & imaging.dilate(~own, _RIM)
+    return float(np.quantile(steps[rim], 0.8)) if rim.any() else 0.0
 
 
 def _things(logits: Float32Array, window: Box) -> Iterator[tuple[Detection, Float32Array]]:

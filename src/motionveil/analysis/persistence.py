@@ -15,6 +15,7 @@ import cv2
 import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask
+from ..scene.context import with_context
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -39,7 +40,6 @@ from ..scene.keypoints import (
 )
 from ..scene.motion import flow_at, is_small, shift_of
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, shared_cells
-from .context import with_context
 from .following import followed
 from .heads import FACE_SIZE
 from .landmarks import shows_legs

@@ -15,8 +15,8 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
+from ..scene.context import with_context
 from ..scene.scene import Box, Detection, Keyframe, cropped, intersection
-from .context import with_context
 from .votes.voters import is_drawn
 
 _SECONDS = 2.0  # before and after, within which they cross it

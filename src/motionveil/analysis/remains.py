@@ -16,9 +16,9 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask
+from ..scene.context import with_context
 from ..scene.motion import displacements, is_small, leads_outside, moved, warped
 from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, union, united, whole
-from .context import with_context
 
 _CONTEXT = 1.0  # seconds before and after; keyframes are nearer than that, even if nothing moves
 _SECONDS = 0.25  # for which a limb is followed; over more, flow drags the background along

@@ -13,6 +13,7 @@ import numpy as np
 from .._core.concurrency import fork
 from .._core.types import Float32Array, Mask
 from ..scene.bones import hand_between
+from ..scene.context import with_context
 from ..scene.keypoints import BODY, HANDS, KEYPOINTS, VISIBLE, WRIST, Head, reach_of, size_of_hand, unit, with_sides_of
 from ..scene.motion import displacements, grown, is_small, moved, step_between
 from ..scene.scene import (
@@ -29,7 +30,6 @@ from ..scene.scene import (
     whole,
 )
 from .bodies import GROWTH
-from .context import with_context
 from .doubles import without_double_hands
 from .enclosure import without_enclosed
 from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands

@@ -13,9 +13,9 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
+from ..scene.context import with_context
 from ..scene.keypoints import BODY, Head, unit
 from ..scene.scene import Detection, Keyframe
-from .context import with_context
 from .plausibility import has_face
 from .tuning import Tuning
 

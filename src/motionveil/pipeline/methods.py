@@ -99,10 +99,11 @@ def build_obfuscator(
     skip: int = 0,
     is_whole: bool = True,
     reread: Callable[[], Iterator[Clip]] | None = None,
+    is_preview: bool = False,
 ) -> Compositor:
     """Build the method. What a scene lacks is found by networks as the frames come, about a second ahead.
 
-    info: properties of the source. skip, is_whole, reread: see `Selection`.
+    info: properties of the source. skip, is_whole, reread, is_preview: see `Selection`.
 
     Raises:
         MotionveilError: If a network cannot be used, or people are chosen by numbers that the scene does not have.
@@ -128,6 +129,7 @@ def build_obfuscator(
         reread=reread if isinstance(filler, StandIn) else None,
         skip=skip,
         whole=is_whole,
+        is_preview=is_preview,
     )
     has_flow = bool(wanted.labels) and isinstance(filler, StandIn | SolidColour)
     return Compositor(selection, filler, None if has_flow else DISFlow())

@@ -25,6 +25,7 @@ from .._core.types import Clip, Filler, Picture, VideoInfo
 from .._core.workers import Pool, Workers
 from ..rendering.background import AHEAD
 from ..rendering.compositor import Explained
+from ..rendering.objects import FLASH
 from ..rendering.selection import Where
 from ..scene.storage import Scene
 from ..settings import Settings
@@ -76,7 +77,7 @@ class Segments:
 
     def write(self, scene: Scene, seams: Sequence[Seam], workers: Workers, run: Run, writer: VideoWriter) -> None:
         """Render all segments, and append them to a file."""
-        start, end = self.window.start or 0.0, self.window.end or inf
+        start, end = (self.window.start or 0.0) - FLASH, (self.window.end or inf) + FLASH
         tasks = (
             (before, after, scene.excerpt(before.start if before else start, after.end + AHEAD if after else end))
             for before, after in pairwise([None, *seams, None])

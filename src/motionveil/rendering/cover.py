@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 import cv2
@@ -10,15 +10,12 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
-from ..scene.frames import Subject
 from ..scene.keypoints import Head
 from ..scene.motion import grown
-from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices, whole
+from ..scene.scene import FRINGE, HEAD, PERSON, Detection, has_values, slices
 from ..scene.strokes import cover_limbs, stroke
 
 _HAND = 1 + BODY_PARTS.index("hand")
-_ALL = range(1, FRINGE + 1)
-_CUT = 0.35  # share of a held thing from which none of it shows if that must not
 _SLIVER = 8  # cells; in a narrower gap, the clean plate sees nothing that it could match
 _HEAD_MARGIN = 0.1  # relative to the root of the area of a head: hair and ears have the least certain outlines
 
@@ -50,56 +47,6 @@ def cover_landmarks(covered: Mask, person: Silhouette | Detection) -> None:
         stroke(covered, head[:2] + np.outer([-0.26, 0.2], head[3:5]) * head.radius, 1.12 * head.radius)
     if person.keypoints is not None:
         cover_limbs(covered, person.keypoints)
-
-
-def protected(people: Sequence[Subject], objects: Mask, margin: float, *, is_given: bool = True) -> Mask:
-    """The cells of people that stay covered whatever a mask of objects (rows, columns) says. It may have slipped.
-
-    These are heads, the fringe of those whose head is unknown, and all of somebody who is mostly in the mask.
-    is_given: whether a user has given it. If not, see `_beside_held`.
-    """
-    grid, cells = (objects.shape[0], objects.shape[1]), np.zeros_like(objects)
-    hosts = [view for person in people for view in person.views if view.number and view.head is not None]
-    for person in people:
-        for view in person.views:
-            body = view.without_guesses().silhouette_in(whole(grid))
-            if not view.number and view.is_assumed:  # it is probably nobody, and gives way to an object that is seen
-                cells |= cells_of([view], grid, HEAD, margin)
-            elif not is_given:
-                cells |= _beside_held(view, body, objects, hosts, margin)
-            elif 2 * (body & objects).sum() >= body.sum():
-                cells |= cells_of([view], grid, _ALL, margin)
-            else:
-                cells |= cells_of([view], grid, (*HEAD, FRINGE) if view.head is None else HEAD, margin)
-        known = (each for view in person.views for each in (view.head, view.former_head))
-        if heads := [each for each in (person.head(), *known) if each is not None]:
-            path, radius = np.rint([*heads, heads[0]])[:, :2].astype(np.int32), max(each[2] for each in heads)
-            cv2.polylines(cells.view(np.uint8), [path], False, 1, min(9_999, int(2.8 * radius) + 3))
-    return cells if is_given else _with_scraps(cells, objects)
-
-
-def _with_scraps(cells: Mask, held: Mask) -> Mask:
-    """Protected cells, and the rest of each thing that they cut up. Its scraps would flicker."""
-    things = imaging.components(held)
-    is_cut = np.bincount(things.ravel(), cells.ravel()) > _CUT * np.bincount(things.ravel())
-    return np.asarray(cells | (held & is_cut[things]))
-
-
-def _beside_held(view: Detection, body: Mask, held: Mask, hosts: Sequence[Detection], margin: float) -> Mask:
-    """The cells of somebody that no held thing uncovers. body: their silhouette. hosts: all who have a known head.
-
-    A head can pass for a ball. So all of somebody stays covered unless it is known where their head is: found, on a
-    host of whom they are a piece, or probably beyond the frame. In that last case, their silhouette stays covered.
-    """
-    grid = held.shape[0], held.shape[1]
-    own, heads = body if body.any() else view.within(whole(grid)) > 0, cells_of([view], grid, HEAD, margin)
-    is_piece = not view.number and any((own & (each.within(whole(grid)) > 0)).sum() > 0.8 * own.sum() for each in hosts)
-    if is_piece:
-        return heads
-    is_cut_off = view.is_hand or own[:2].any() or own[:, :2].any() or own[:, -2:].any()
-    if 4 * (own & held).sum() >= own.sum() or (view.head is None and not is_cut_off):
-        return cells_of([view], grid, _ALL, margin)
-    return heads | body if view.head is None else heads
 
 
 def _dilated(mask: Mask, radius: float) -> Mask:

@@ -22,8 +22,9 @@ from ..scene.scene import AREA, FRINGE, HEAD, MANUAL, OBJECT, PERSON, SIGNS, Det
 from ..scene.storage import Scene
 from .areas import Shape
 from .background import future_plates
-from .cover import at_full_size, cells_of, close_slivers, cover_landmarks, feather, protected
+from .cover import at_full_size, cells_of, close_slivers, cover_landmarks, feather
 from .mask_video import MaskVideo
+from .objects import FLASH, protected, with_visible_things
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
 """Yields the keyframes of clips, and keeps the people in them up to date; see `Analyser.live`."""
@@ -141,6 +142,7 @@ class Selection:
         on_ground: Whether whole frames are replaced, and the selection is only the figure in them, see `Clip.what`.
         reread: Reads the video a second time, for the clean plate; None if there is no need, or no way.
         skip: See `MaskVideo`, also for `whole`.
+        is_preview: Whether to save the time of looking at other frames. More of held things may then show.
     """
 
     where: Where
@@ -153,6 +155,7 @@ class Selection:
     reread: Callable[[], Iterator[Clip]] | None = None
     skip: int = 0
     whole: bool = True
+    is_preview: bool = False
 
     def stream(self, clips: Iterable[Clip]) -> Iterator[Float32Array]:
         """Opacity (T, H, W) of each clip."""
@@ -168,12 +171,13 @@ class Selection:
         ]
         own, *copies = fork(clips, 1 + (self.live is not None) + sum(map(len, groups)))
         recent, plates = dict[int, Track](), self._plates()
-        frames = [] if self.live is None else [scene_frames(self.live(copies.pop(), recent))]
+        frames = [] if self.live is None else [self._frames(self.live(copies.pop(), recent), 0)]
         streams = [[region.stream(copies.pop()) for region in group] for group in groups]
         choice = _Choice(where, self.scene.tracks if self.scene is not None and self.scene.tracks else recent)
         for index, clip in enumerate(replace(each, opacity=None) for each in own):
             if index == 0 and self.scene is not None:
-                frames.append(scene_frames(self.scene.keyframes(float(clip.pts[0]))))
+                delay = FLASH if self._shows_held and not self.is_preview else 0
+                frames.append(self._frames(self.scene.keyframes(float(clip.pts[0]) - delay), delay))
                 choice.pick_before(float(clip.pts[0]), self.scene, clip.frames.shape[1:3])
             hidden, spared, objects = ([next(stream) for stream in group] for group in streams)
             if frames:
@@ -182,7 +186,7 @@ class Selection:
                 spared += kept
                 if objects:
                     clip = self._with_objects(clip, found, reduce(np.maximum, objects) > 0.5, is_given=True)
-                if self._shows_held and any(each.held is not None for each in found):
+                if any(each.held is not None for each in found):
                     held = np.stack([_held_in(each, (clip.frames.shape[1], clip.frames.shape[2])) for each in found])
                     clip = self._with_objects(clip, found, held, is_given=False)
             yield replace(self._combined(clip, hidden, spared), plates=tuple(map(plates, clip.flow_to_previous or ())))
@@ -225,17 +229,22 @@ class Selection:
         is_covered = self.where.cover_held or self.where.inverse or self.where.whole_frame or self.on_ground
         return not is_covered and {*BODY_PARTS} <= {*self.labels}
 
+    def _frames(self, keyframes: Iterable[Keyframe], delay: float) -> Iterator[SceneFrame]:
+        """Every frame, with only those held things that show. delay: see `with_visible_things`."""
+        frames = scene_frames(each if self._shows_held else replace(each, held=None) for each in keyframes)
+        return with_visible_things(frames, self.margin, delay)
+
     def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask, *, is_given: bool) -> Clip:
-        """Uncover objects (T, H, W), except where that could expose somebody. is_given: see `protected`."""
+        """Uncover objects (T, H, W), except where that could expose anything. Held ones are `protected` already."""
         assert clip.opacity is not None
         kept = objects.astype(np.float32)
         for mask, frame in zip(kept, frames, strict=True):
-            people = [each for each in frame.subjects if each.views[0].label == PERSON]
-            on_grid, margin = imaging.resize_map(mask, frame.grid) > 0.5, self.margin * min(frame.grid)
-            cells = protected(people, on_grid, margin, is_given=is_given)
-            for _, thing in self._things(frame.subjects, frame.grid):
-                cells |= thing
-            mask[at_full_size(cells, mask.shape) > 0] = 0
+            cells = [each for _, each in self._things(frame.subjects, frame.grid)]
+            if is_given:
+                on_grid = imaging.resize_map(mask, frame.grid) > 0.5
+                cells.append(protected(frame.subjects, on_grid, self.margin * min(frame.grid)))
+            if cells:
+                mask[at_full_size(reduce(np.logical_or, cells), mask.shape) > 0] = 0
             if not is_given:
                 feather(mask, _FEATHER * len(mask) / frame.grid[0])
         kept = kept if clip.kept is None else np.maximum(kept, clip.kept)
@@ -333,7 +342,10 @@ def _frame_at(frames: Iterator[SceneFrame], time: float) -> SceneFrame:
 
 
 def _merged(frames: Sequence[SceneFrame]) -> SceneFrame:
+    """Held things are only `protected` from the people of their own source, so they yield to all others."""
     held = next((each.held for each in frames if each.held is not None and each.grid == frames[0].grid), None)
+    if held is not None and (others := [one for each in frames if each.held is not held for one in each.subjects]):
+        held = held & ~cells_of((each for each in _views(others) if each.label == PERSON), frames[0].grid, _ALL)
     return replace(frames[0], subjects=[subject for frame in frames for subject in frame.subjects], held=held)
 
 

@@ -47,7 +47,8 @@ def picture(workspace: Workspace, video: Video, time: float, view: str) -> UInt8
     if view == "original":
         return image
     wanted = Wanted.of(where_in(scene))
-    method = build_obfuscator(wanted, filler_for(settings, wanted.where, scene, workspace.seed), settings, scene=scene)
+    filler = filler_for(settings, wanted.where, scene, workspace.seed)
+    method = build_obfuscator(wanted, filler, settings, scene=scene, is_preview=True)
     (made,) = method.explain([Clip(image[None], 0, (Fraction(time),))])
     assert made.original.opacity is not None
     return (

@@ -10,9 +10,9 @@ import numpy as np
 
 from ... import imaging
 from ..._core.types import Float32Array
+from ...scene.context import with_context
 from ...scene.motion import displacements, leads_outside, warped
 from ...scene.scene import Detection, Keyframe
-from ..context import with_context
 from ..tuning import NOISE
 
 _SECONDS = 2.0  # before and after
