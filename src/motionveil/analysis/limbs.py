@@ -35,12 +35,14 @@ from .bodies import TRUNK
 from .landmarks import shows_legs
 from .plausibility import corrected, share_beyond_bones
 
-_LEG = 1 + BODY_PARTS.index("leg")
+_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _ARMS, _LEGS = (np.add(each, [[0], [1]]) for each in ((SHOULDER, ELBOW, WRIST), (HIP, KNEE, ANKLE)))
 _REACH = 6  # least length of an upper arm, in cells
 _FLESH = 0.7, 0.5  # widths of what the outline of a trunk explains, and of what a limb does
 _FOREARM, _THIGH, _SHIN = 0.45, 1.0, 0.85  # least lengths for a confirmation; a shorter bone fits anywhere
 _ON_ARM, _ON_LEG = 0.6, 0.8  # least shares of bones that lie on their piece
+_SAMPLES = 10  # points along a bone
+_LIKELY = 0.6, 0.3  # least confidences of the elbow and the wrist of an arm that protrudes
 _BEYOND = 0.12  # largest share of the legs that is far from all bones; with more, both may lie on one leg
 _STRETCHED = 1.3, 2.2  # least distances from a shoulder to its wrist, and from a hip to its ankle
 _STUNTED = 0.5  # length of a crumpled leg, at most, relative to the other
@@ -70,6 +72,17 @@ def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, in
     keypoints, joints = np.array(person.keypoints), np.array([limb[0] - 2, *limb[:2]])
     is_on = _values_at(_along(keypoints[joints[1:]], grid), _unexplained(person, keypoints, joints), person)
     return bool(_length(keypoints, joints[::2]) >= _STRETCHED[limb[0] >= HIP] and is_on.sum() > _ON_ARM * len(is_on))
+
+
+def protruding_arms(person: Detection, grid: tuple[int, int]) -> Mask:
+    """(2,), whether each elbow is seen, and leads to a forearm on a piece of the silhouette of its own."""
+    found, keypoints = np.zeros(2, bool), np.array(person.keypoints)
+    for side, arm in enumerate(_ARMS if person.has_joints and reach_of(keypoints) >= _REACH else ()):
+        if (keypoints[arm[1:], 2] >= _LIKELY).all() and _length(keypoints, arm[1:]) >= _FOREARM:
+            free = person.cells * _unexplained(person, keypoints, arm)
+            parts = _values_at(_along(keypoints[arm[1:]], grid), free, person)
+            found[side] = np.count_nonzero(parts) >= _ON_ARM * _SAMPLES and np.isin(parts, (_HAND, _ARM)).any()
+    return found
 
 
 def with_limbs_in_group(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> Detection:
@@ -183,8 +196,8 @@ def _length(keypoints: Float32Array, joints: np.ndarray) -> float:
 
 
 def _along(bone: Float32Array, grid: tuple[int, int]) -> np.ndarray:
-    """Up to ten points x + iy of a bone (2, 4) that are in the frame; none if hardly any of it is."""
-    points = np.linspace(bone[0, :2], bone[1, :2], 10)
+    """The points x + iy of a bone (2, 4) that are in the frame; none if hardly any of it is."""
+    points = np.linspace(bone[0, :2], bone[1, :2], _SAMPLES)
     is_inside = ((points >= 0) & (points + 1 < grid[::-1])).all(1)
     return np.asarray(points[is_inside & (is_inside.sum() >= 3)] @ (1, 1j))
 

@@ -43,7 +43,7 @@ from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, shared_cells
 from .following import followed
 from .heads import FACE_SIZE
 from .landmarks import shows_legs
-from .limbs import with_limbs_in_group
+from .limbs import protruding_arms, with_limbs_in_group
 from .people import is_cut_off
 from .plausibility import (
     has_face,
@@ -69,6 +69,7 @@ _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is
 _LEAP = 0.75  # the same for its place, in its radii
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
+_PROTRUDING = 3.0  # that of an arm that sticks out of a body, which hides it for the rest of a stride
 _CLOSE_UP = 0.15  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
 _NECK = 2.3  # usual distance from the centre of a head to between the shoulders, at most, in its radii
@@ -93,6 +94,7 @@ class _Witness(NamedTuple):
     travel: float  # cells by which the picture has moved at their place since then
     evidence: float = 0.0
     near: Sequence[Keyframe] = ()  # known only to the witness who is being decided on
+    protruding: Sequence[bool] = False, False  # see `protruding_arms`; known only to `with_lasting_limbs`
 
 
 class _Weighed(NamedTuple):
@@ -126,7 +128,15 @@ def unblinking(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
 
 def with_lasting_limbs(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield keyframes whose limbs last again. It follows the votes, which judge each keyframe on its own."""
-    return _decided(_weighed(keyframes, None, tuning), _with_final_limbs, tuning)
+    return _decided(map(_with_protruding_arms, _weighed(keyframes, None, tuning)), _with_final_limbs, tuning)
+
+
+def _with_protruding_arms(weighed: _Weighed) -> _Weighed:
+    found = {
+        track: each._replace(protruding=protruding_arms(each.person, each.grid).tolist())
+        for track, each in weighed.witnesses.items()
+    }
+    return weighed._replace(witnesses=found)
 
 
 def holds(evidence: Sequence[float], index: int, cost: float) -> bool:
@@ -356,8 +366,10 @@ def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> D
     has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
     evidence = (4 * (points[:, _LIMBS, 2] - VISIBLE)).clip(-1, 1)
     evidence[:, 2:4] = np.maximum(evidence[:, 2:4], evidence[:, 4:])  # a knee behind the other still leads to its foot
+    protrudes = [each.protruding[:: 1 if each.is_mirrored == track[index].is_mirrored else -1] for each in track]
+    evidence[:, :2] = np.where(protrudes, _PROTRUDING, evidence[:, :2])
     is_beyond = _enters_from_below(points, person, track[index].grid[0])
-    evidence[:, :2] = np.where(has_hands, 1, np.where(is_beyond, -1, evidence[:, :2]))
+    evidence[:, :2] = np.where(has_hands, evidence[:, :2].clip(1), np.where(is_beyond, -1, evidence[:, :2]))
     for joint, each in zip(_LIMBS, evidence.T * seconds * has_joints, strict=True):
         seen = keypoints[joint, 2]
         keypoints[joint, 2] = max(seen, CLEAR) if holds(each.tolist(), index, cost) else min(seen, FAINT)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import BODY, ELBOW, reach_of, with_sides_of
+from ..scene.keypoints import BODY, ELBOW, VISIBLE, WRIST, reach_of, with_sides_of
 from ..scene.scene import Detection, Keyframe
 
 _SPAN = 0.2  # longest time for which a sighting stands, in seconds
@@ -40,9 +40,14 @@ def _onwards(person: Detection, near: Sequence[Keyframe], index: int, way: int) 
 
 
 def with_steady_depths(person: Detection, track: Sequence[Sighted]) -> Detection:
-    """Limbs do not pass through the body or each other. By the depths of single keyframes, they do so every second."""
+    """Limbs do not pass through the body or each other. By the depths of single keyframes, they do so every second.
+
+    The confidence of an elbow without a wrist is averaged too, or its sleeve would blink.
+    """
     keypoints, poses = np.array(person.keypoints), [each.keypoints for each in track]
     depths = [(each[BODY, 3] - each[:ELBOW, 3].mean()) / reach_of(each) for each in poses]
     weights = [each.seconds * np.exp(-0.5 * (each.time / _DEPTH_SECONDS) ** 2) for each in track]
     keypoints[BODY, 3] = keypoints[:ELBOW, 3].mean() + reach_of(keypoints) * np.average(depths, 0, weights)
+    elbows = ELBOW + np.flatnonzero(keypoints[WRIST : WRIST + 2, 2] < VISIBLE)
+    keypoints[elbows, 2] = np.average([each[:, 2] for each in poses], 0, weights)[elbows] * (keypoints[elbows, 2] > 0)
     return replace(person, keypoints=keypoints)

@@ -18,7 +18,7 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
-from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms
+from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms, upper_arm_of
 from .cloth import Cloth, Waist
 from .forearms import is_lone_hand
 from .heads import HAIR, SKIN, Heads, skull_of
@@ -30,11 +30,14 @@ from .layers import (
     behind,
     blurred,
     inflated,
+    inlaid,
     lit,
     on_skin,
+    shaded,
     slopes,
     with_shadows,
 )
+from .necks import collar_of, is_head_alone, neck_of
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
 from .posture import Posture, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
@@ -70,8 +73,10 @@ def layers_of(
     head = _distant_head(person, cloth.waist) if person.head is None else skull_of(Head(*person.head.tolist()))
     pose = posture_of(person, head, others)._replace(reach=cloth.reach)
     sides, reach = pose.limbs, pose.reach
-    layers = [body := _body(person, pose, outfit, cloth, scale)]
-    skull = None
+    body, gap = _body(person, pose, outfit, cloth, scale), 0.035 * float(np.sqrt(person.shares.sum()))
+    for arm in (upper_arm_of(each, reach, outfit.top, cloth, scale) for each in pose.sides if each.upper):
+        body = inlaid(shaded(body, [arm], gap), arm)
+    layers, skull = [body], None
     if head is not None:
         layers.append(skull := heads.layer(head, scale))
 
@@ -86,7 +91,7 @@ def layers_of(
         if side.hand is not None and side.opacity:
             add(hand_of(side, reach, scale), side.hidden)
     layers += traced_arms(outfit.sleeves, cloth, scale)
-    return with_shadows(layers, 0.035 * float(np.sqrt(person.shares.sum())))
+    return with_shadows(layers, gap)
 
 
 def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
@@ -97,10 +102,6 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
         return None
     x = columns[rows < rows[0] + 0.25 * height].mean() + person.box[0]
     return Head(float(x), float(rows[0] + person.box[1] + 0.05 * height), float(0.09 * height), 0, 1, 0, 0, -1, -1)
-
-
-def _is_head_alone(person: Silhouette) -> bool:
-    return bool(has_values(person.parts, (0, *HEAD)).all())
 
 
 def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale: float) -> Layer:
@@ -149,9 +150,9 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     shape = shape if is_lone_hand(person) else in_one_piece(shape, size, sigma)
     if lacks_legs and not is_lone_hand(person):
         add_shoes_at_ends(colours, shape, cloth.waist, window, person.grid)
-    if pose.head is not None and (neck := _neck(pose.head, person, shape, window)) is not None:
+    if pose.head is not None and (neck := neck_of(pose.head, pose, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
-    if head is not None and _is_head_alone(person):  # it wears nothing
+    if head is not None and is_head_alone(person):  # it wears nothing
         shape, skin = skin, np.full_like(skin, 255)
     light = _light(shape, pose, cloth, window)
     folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)
@@ -232,6 +233,8 @@ def _fitted(shape: UInt8Array, missing: UInt8Array, pose: Posture, window: Windo
     loose = missed_limbs(missing, rest, envelope, reach)
     # A trunk has no holes. Silhouettes lack what somebody holds in front of it.
     core = cv2.min(_hulls(cv2.min(shape, trunk)), window.mask(_trunk(pose, bend, 0.75)))
+    collar = window.mask(collar_of(pose))
+    core, envelope = cv2.max(core, collar), cv2.max(envelope, collar)
     body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
     body = cv2.max(cv2.min(body, envelope), shape & loose)
     # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
@@ -299,21 +302,6 @@ def _without_crumbs(shape: UInt8Array, least: float) -> UInt8Array:
     return shape
 
 
-def _neck(head: Head, person: Silhouette, shape: UInt8Array, window: Window) -> UInt8Array | None:
-    """The mask of a neck from a head to the body below it, in the frame or just beyond; None if there is none."""
-    centre = complex(head.x, head.y)
-    below = centre + head.radius * (1.9 * direction(complex(*head[3:5])) - 0.35 * complex(*head[5:7]))
-    if _is_head_alone(person):  # the body is not known, and what is left of the mask comes and goes
-        return window.mask([Stroke([centre, 0.3 * centre + 0.7 * below], [0.55 * head.radius] * 2)])
-    near = cv2.moments(cv2.min(window.mask([Stroke([below] * 2, [head.radius] * 2)]), shape))
-    if near["m00"] < 25 * (head.radius * window.scale) ** 2:
-        is_cut = person.box[3] >= person.grid[0] and below.imag + head.radius / 2 > person.grid[0] and head.down_y > 0.8
-        return window.mask([Stroke([centre, below], [0.55 * head.radius] * 2)]) if is_cut else None
-    body = window.origin + complex(near["m10"], near["m01"]) / near["m00"] / window.scale
-    end = centre + 1.3 * head.radius * direction(body + below - 2 * centre)
-    return window.mask([Stroke([centre, end], [0.55 * head.radius, 0.6 * head.radius])])
-
-
 def _hems(colours: UInt8Array, skin: UInt8Array, outfit: Outfit, size: float) -> UInt8Array:
     """The brightness (h, w) of clothes, 255 for 1: a top has a collar, and shades the trousers that it hangs over."""
     top = ~cv2.transform(cv2.absdiff(colours, (*outfit.top, 0)), np.full((1, 3), 2.0))
@@ -340,16 +328,13 @@ def _light(shape: UInt8Array, pose: Posture, cloth: Cloth, window: Window) -> Fl
 
 def _raised_limbs(pose: Posture, window: Window) -> Float32Array:
     """(h, w), from 0 to 1, how far the sleeves and the nearer leg stand out. They grow out of the trunk."""
-    # Without a forearm, a sleeve stays flat and open. A round end would look like a breast.
-    limbs = [
-        (each.arm[:2], [0.2, 0.18], each.sleeve * (0.4 + 0.6 * each.opacity), 1 - each.opacity) for each in pose.sides
-    ]
-    limbs += [(each.leg[:3], [0.3, 0.25, 0.18], 1.0, 0.0) for each in pose.sides[1:] if each.seen >= 2]
+    limbs = [(each.arm[:2], [0.2, 0.18], each.sleeve * each.opacity) for each in pose.sides]
+    limbs += [(each.leg[:3], [0.3, 0.25, 0.18], 1.0) for each in pose.sides[1:] if each.seen >= 2]
     raised = np.zeros(window.shape, np.float32)
-    for points, radii, strength, openness in limbs:
+    for points, radii, strength in limbs:
         (x, y), bone = window.offsets(points[0]), points[1] - points[0]
         along = np.hypot(x, y) / max(abs(bone), 0.6 * pose.reach)
-        growth = (2.5 * along - 0.3).clip(0, 1) * (1 - openness * (along - 1).clip(0, 1))
-        tube = window.mask([pose.stroke([*points, points[-1] + openness * bone], [*radii, radii[-1]])])
+        growth = (2.5 * along - 0.3).clip(0, 1)
+        tube = window.mask([pose.stroke(points, radii)])
         np.maximum(raised, tube * growth * (strength / 255), out=raised)
     return raised

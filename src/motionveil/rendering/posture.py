@@ -40,6 +40,7 @@ _TOE_CAP, _SIDEWAYS = (
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
+_FAR, _ELBOW = (-0.9, -0.5), (0.3, 0.55)  # those, and confidences of its elbow, between which it shows on its own
 _OF_LEG, _OF_AREA = 0.38, 0.37  # usual length of an upper arm, relative to a leg and to the root of the area of a body
 _FREE = 0.3  # share of an upper arm that the body leaves to the sleeve that is drawn over it
 
@@ -57,6 +58,8 @@ class Side(NamedTuple):
         hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
         sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
         nearness: From 0 to 1, how clearly it is nearer than the middle of the shoulders.
+        upper: The opacity of the upper arm where the whole arm is not drawn.
+        shaped: From 0 to 1, how clearly the fingers were seen.
     """
 
     arm: list[complex]
@@ -68,6 +71,8 @@ class Side(NamedTuple):
     hidden: float
     sleeve: float
     nearness: float
+    upper: float
+    shaped: float
 
     @property
     def sleeve_ends(self) -> tuple[complex, complex]:
@@ -149,4 +154,5 @@ def _side(keypoints: Float32Array, side: int) -> Side:
     sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
     lead = (keypoints[SHOULDER:ELBOW, 3].mean() - keypoints[[SHOULDER + side, ELBOW + side], 3].max()) / reach
     nearness = float(np.interp(lead, _BEFORE, (0, 1)))
-    return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness)
+    upper = float(np.interp(seen[ELBOW // 2], _ELBOW, (0, 1)) * np.interp(lead, _FAR, (0, 1))) * (1 - opacity)
+    return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness, upper, shaped)

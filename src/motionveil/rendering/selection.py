@@ -24,6 +24,7 @@ from .areas import Shape
 from .background import future_plates
 from .cover import at_full_size, cells_of, close_slivers, cover_landmarks, feather
 from .mask_video import MaskVideo
+from .necks import with_head_on_shoulders
 from .objects import FLASH, protected, with_visible_things
 
 LiveAnalysis = Callable[[Iterable[Clip], dict[int, Track]], Iterator[Keyframe]]
@@ -278,6 +279,9 @@ class Selection:
             straight = (replace(each, swings=False) for each in moving if {"hand", "arm"} & {*self.labels})
             possible += _silhouettes(chain(sides, former, heads, straight), grid, parts)
             covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in possible), grid, parts, margin)
+        else:
+            silhouettes = [with_head_on_shoulders(each) if each.number else each for each in silhouettes]
+            possible += [new for new, old in zip(silhouettes, possible, strict=True) if new is not old]
         for each in possible:
             cover_landmarks(covered, each)
         if len(parts) == len(BODY_PARTS):
