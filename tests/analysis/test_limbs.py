@@ -12,7 +12,10 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.fingers import without_unfitting_hands
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.limbs import with_checked_limbs
+from motionveil.analysis.persistence import with_lasting_limbs
 from motionveil.analysis.poses import SecondLook
+from motionveil.analysis.sightings import Sighted, with_steady_depths
+from motionveil.analysis.tuning import Tuning
 from motionveil.networks.landmarks import Pose, Square
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, KEYPOINTS, KNEE, LIMBS, VISIBLE, WRIST, mirrored
@@ -149,3 +152,20 @@ def test_an_interpolated_hand_does_not_point_back(way: int, is_found: bool, is_d
     person = without_unfitting_hands(person, person if is_found else found)
     assert bool(person.hands) == is_drawn
     assert is_drawn or np.array_equal(np.array(person.doubted), keypoints)
+
+
+@pytest.mark.parametrize(("part", "count", "is_drawn"), [(ARM, 3, True), (ARM, 1, False), (TORSO, 3, False)])
+def test_an_arm_that_swings_out_from_behind_a_body_is_drawn(part: int, count: int, is_drawn: bool) -> None:
+    behind, out = body(LEFT_ARM, (-50, 0), 0.1), body(LEFT_ARM)
+    out.cells[out.cells == ARM] = part  # a torso there is a backpack
+    people, flows = [behind] * 10 + [out] * count + [behind] * 10, np.zeros((1, 8, 8, 2), np.float32)
+    track = (replace(keyframe_of(replace(each)), times=(n / 10,), flows=flows) for n, each in enumerate(people))
+    seen = [np.array(each.detections[0].keypoints)[WRIST, 2] >= VISIBLE for each in with_lasting_limbs(track, Tuning())]
+    assert seen == [is_drawn and each is out for each in people]
+
+
+def test_an_elbow_does_not_blink() -> None:
+    person = body(LEFT_ARM, confidence=0.1)
+    track = [Sighted(time, 0.1, true_joints() if time else np.array(person.keypoints)) for time in (-0.1, 0, 0.1)]
+    elbow, wrist = np.array(with_steady_depths(person, track).keypoints)[LEFT_ARM[:2], 2]
+    assert wrist < VISIBLE < elbow

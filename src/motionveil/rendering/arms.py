@@ -20,7 +20,6 @@ from .tubes import Ball, Tube, outline, solid
 
 _LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it must stand out
 _PALM = 0.4  # its length in upper arms
-_STUB = 0.45, 0.7  # lengths between which an upper arm on its own comes to be drawn; a round one looks like a breast
 _FINE, _COARSE = (48, 192), (16, 56)  # see `Window.around`: for a hand with fingers, and for one without
 _WEDGE = 0.7 + 0.3j, 0.7 - 0.3j, 4 - 1.5j, 4 + 1.5j  # where a silhouette stays around a forearm, in palms
 Sleeved = Sequence[tuple[Forearm, Colour]]
@@ -39,18 +38,10 @@ def sleeve_of(side: Side, reach: float, head: Layer | None, top: Colour, cloth: 
     upper = layer._replace(fading=(np.hypot(x, y) * np.float32(3 / reach) - 0.8).clip(0, 1))
     upper = upper if head is None else behind(upper, head, 1 - side.nearness)
     fading = np.maximum(np.array(upper.fading), outline([arm[1:]], layer.window), dtype=np.float32)
-    reaching = side.shaped * (1 + _ahead(layer.window, elbow, direction(wrist - elbow)) / (0.2 * reach)).clip(0, 1)
+    reaching = np.float32(side.shaped) * (
+        1 + _ahead(layer.window, elbow, direction(wrist - elbow)) / (0.2 * reach)
+    ).clip(0, 1)
     return layer._replace(opacity=side.opacity, fading=fading, reaching=reaching if side.shaped else None)
-
-
-def upper_arm_of(side: Side, reach: float, top: Colour, cloth: Cloth, scale: float) -> Layer:
-    """The sleeve of an arm whose wrist was not seen. It fades beyond the elbow."""
-    shoulder, elbow, wrist, _ = side.arm
-    end = elbow + 0.5 * (elbow - shoulder) + 0.3 * (wrist - elbow)
-    layer = sleeve_of(side._replace(arm=[shoulder, elbow, end, end]), reach, None, top, cloth, scale)
-    near = (1 - _ahead(layer.window, elbow, direction(end - elbow)) / (0.4 * reach)).clip(0, 1)
-    length = float(np.interp(abs(elbow - shoulder) / reach, _STUB, (0, 1)))
-    return layer._replace(opacity=side.upper * length, fading=near * np.array(layer.fading))
 
 
 def hand_of(side: Side, reach: float, scale: float) -> Layer:

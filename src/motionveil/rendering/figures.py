@@ -18,7 +18,7 @@ from ..scene.keypoints import (
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
-from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms, upper_arm_of
+from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms
 from .cloth import Cloth, Waist
 from .forearms import is_lone_hand
 from .heads import HAIR, SKIN, Heads, skull_of
@@ -30,16 +30,14 @@ from .layers import (
     behind,
     blurred,
     inflated,
-    inlaid,
     lit,
     on_skin,
-    shaded,
     slopes,
     with_shadows,
 )
 from .necks import collar_of, is_head_alone, neck_of
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
-from .posture import Posture, posture_of
+from .posture import LEG_RADII, Posture, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -73,10 +71,8 @@ def layers_of(
     head = _distant_head(person, cloth.waist) if person.head is None else skull_of(Head(*person.head.tolist()))
     pose = posture_of(person, head, others)._replace(reach=cloth.reach)
     sides, reach = pose.limbs, pose.reach
-    body, gap = _body(person, pose, outfit, cloth, scale), 0.035 * float(np.sqrt(person.shares.sum()))
-    for arm in (upper_arm_of(each, reach, outfit.top, cloth, scale) for each in pose.sides if each.upper):
-        body = inlaid(shaded(body, [arm], gap), arm)
-    layers, skull = [body], None
+    layers = [body := _body(person, pose, outfit, cloth, scale)]
+    skull = None
     if head is not None:
         layers.append(skull := heads.layer(head, scale))
 
@@ -91,7 +87,7 @@ def layers_of(
         if side.hand is not None and side.opacity:
             add(hand_of(side, reach, scale), side.hidden)
     layers += traced_arms(outfit.sleeves, cloth, scale)
-    return with_shadows(layers, gap)
+    return with_shadows(layers, 0.035 * float(np.sqrt(person.shares.sum())))
 
 
 def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
@@ -237,10 +233,11 @@ def _fitted(shape: UInt8Array, missing: UInt8Array, pose: Posture, window: Windo
     core, envelope = cv2.max(core, collar), cv2.max(envelope, collar)
     body = rounded(cv2.max(cv2.min(shape, envelope | loose), core), _ROUNDING * reach)
     body = cv2.max(cv2.min(body, envelope), shape & loose)
-    # Silhouettes often lack a bare or a fast shin. If they lack most of both legs, something is in front of these.
+    # Silhouettes often lack a fast shin or a waist. If they lack most of both legs, something is in front of these.
     legs = window.mask(pose.slimmest_leg(each) for each in pose.sides if each.seen > 2)
-    body = cv2.max(body, legs if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
     inner = 0.85 * neck + 0.15 * hips
+    joined = window.paint(legs.copy(), [stroke([inner, hips], [LEG_RADII[0]] * 2)] * pose.has_torso)
+    body = cv2.max(body, joined if cv2.mean(shape, legs)[0] > 255 / 3 else cv2.min(legs, shape))
     sleeves = (each.sleeve_ends for each in pose.sides if each.opacity > 0.5)
     return window.paint(body, (stroke([inner, 0.8 * one + 0.2 * two, two], (0.18, 0.19, 0.19)) for one, two in sleeves))
 
@@ -328,13 +325,16 @@ def _light(shape: UInt8Array, pose: Posture, cloth: Cloth, window: Window) -> Fl
 
 def _raised_limbs(pose: Posture, window: Window) -> Float32Array:
     """(h, w), from 0 to 1, how far the sleeves and the nearer leg stand out. They grow out of the trunk."""
-    limbs = [(each.arm[:2], [0.2, 0.18], each.sleeve * each.opacity) for each in pose.sides]
-    limbs += [(each.leg[:3], [0.3, 0.25, 0.18], 1.0) for each in pose.sides[1:] if each.seen >= 2]
+    # Without a forearm, a sleeve stays flat and open. A round end would look like a breast.
+    limbs = [
+        (each.arm[:2], [0.2, 0.18], each.sleeve * (0.4 + 0.6 * each.opacity), 1 - each.opacity) for each in pose.sides
+    ]
+    limbs += [(each.leg[:3], [0.3, 0.25, 0.18], 1.0, 0.0) for each in pose.sides[1:] if each.seen >= 2]
     raised = np.zeros(window.shape, np.float32)
-    for points, radii, strength in limbs:
+    for points, radii, strength, openness in limbs:
         (x, y), bone = window.offsets(points[0]), points[1] - points[0]
         along = np.hypot(x, y) / max(abs(bone), 0.6 * pose.reach)
-        growth = (2.5 * along - 0.3).clip(0, 1)
-        tube = window.mask([pose.stroke(points, radii)])
+        growth = (2.5 * along - 0.3).clip(0, 1) * (1 - openness * (along - 1).clip(0, 1))
+        tube = window.mask([pose.stroke([*points, points[-1] + openness * bone], [*radii, radii[-1]])])
         np.maximum(raised, tube * growth * (strength / 255), out=raised)
     return raised

@@ -23,7 +23,7 @@ _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
 _SECONDS = 0.15  # over which the vaguest figures are averaged
 _SCALE = 0.4  # pixels per cell of blurred figures
 _APART, _SHADOW = 0.08, 0.8  # the width of the shadow on a figure, relative to its size, and its darkness
-_NEIGHBOUR = 1.4  # the largest ratio of the heads of two people who can touch
+_NEIGHBOUR = 1.3, 1.5  # ratios of two heads between which the larger comes to be out of reach
 _NEAR = 0.15, 0.5  # shares of the frame between which a shape without landmarks comes too near for the lens
 _LARGE = 2, 5  # widest blurs in cells between which such a shape ceases to be a distant person, who would vanish
 _SHUTTER = 0.025, 0.07  # seconds of motion that blur a body without a head: with joints, and without
@@ -32,7 +32,7 @@ _RIM = 8  # cells in which they fade towards the edge of the cover
 
 
 class Figure(NamedTuple):
-    """Somebody, and the layers of their figure from back to front: body, head if any, and arms.
+    """Somebody, and the layers of their figure from back to front: the body, then any head and arms.
 
     Attributes:
         plainness: From 0 to 1, how little of the recent past they had any landmarks.
@@ -73,11 +73,12 @@ def _set_apart(figures: Sequence[Figure]) -> Iterator[Figure]:
 def _arms_around(farther: Figure, nearer: Figure) -> Iterator[Layer]:
     """Yield what lies of somebody's forearms on the body of a neighbour. No body hides fingers that were seen."""
     one, two = farther.person, nearer.person
-    if one.head is None or two.head is None or two.head[2] > _NEIGHBOUR * one.head[2]:
+    if one.head is None or two.head is None or not intersection(one.box, two.box):
         return
-    for layer in farther.layers if intersection(one.box, two.box) else ():
+    share = float(np.interp(two.head[2] / one.head[2], _NEIGHBOUR, (1, 0))) * min(farther.sharpness, nearer.sharpness)
+    for layer in farther.layers if share else ():
         if layer.reaching is not None:
-            yield within(layer, nearer.layers[0], layer.reaching * farther.sharpness)
+            yield within(layer, nearer.layers[0], layer.reaching * share)
 
 
 class Focus:

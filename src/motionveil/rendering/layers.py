@@ -134,13 +134,6 @@ def within(layer: Layer, other: Layer, factors: Float32Array | float) -> Layer:
     return layer._replace(fading=np.asarray(inside if layer.fading is None else inside * layer.fading, np.float32))
 
 
-def inlaid(layer: Layer, other: Layer) -> Layer:
-    """A layer with another one painted onto it. Its outline stays."""
-    shares = layer.window.view(_opacity(other), other.window) / np.float32(255)
-    pixels = cv2.blendLinear(layer.window.view(other.pixels, other.window), layer.pixels, shares, 1 - shares)
-    return layer._replace(pixels=np.dstack([pixels[..., :3], layer.pixels[..., 3]]))
-
-
 @contextmanager
 def behind_poles(canvas: UInt8Array, person: Silhouette) -> Iterator[None]:
     """What is drawn into a picture (H, W, 3) meanwhile goes behind the poles in front of somebody."""

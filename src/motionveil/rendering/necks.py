@@ -15,9 +15,9 @@ from .layers import Stroke, Window
 from .posture import Posture
 
 _USUAL, _LONGEST = 1.9, 2.4  # distances from the middle of a skull to that of the shoulders
-# The least height of a skull above them, by the length of the spine in upper arms: whoever bows looks shorter.
-_SPINE, _LOWEST = (1.0, 1.4), (-_LONGEST, 1.0)
-_SMALLEST = 0.29  # radius of a head, in upper arms
+_LOWEST = 1.0  # height of a skull above them, along the spine
+_SPINE = 1.0, 1.4  # its lengths in upper arms between which that comes to hold; whoever bows looks shorter
+_HIPS = 0.3, 0.7  # the same for their confidence
 
 
 def with_head_on_shoulders(person: Silhouette) -> Silhouette:
@@ -25,11 +25,11 @@ def with_head_on_shoulders(person: Silhouette) -> Silhouette:
     if person.head is None or person.keypoints is None or person.keypoints[BODY, 2].max() < VISIBLE:
         return person
     head, points, reach = person.head.copy(), person.keypoints[:, :2] @ (1, 1j), reach_of(person.keypoints)
-    head[2] = radius = max(float(head[2]), _SMALLEST * reach)
     shoulders = points[:ELBOW].mean()
-    up = radius * direction(spine := shoulders - points[HIP:KNEE].mean())
+    up = float(head[2]) * direction(spine := shoulders - points[HIP:KNEE].mean())
     old = (complex(*skull_of(Head(*head.tolist()))[:2]) - shoulders) / up
-    new = complex(max(old.real, float(np.interp(abs(spine) / reach, _SPINE, _LOWEST))), old.imag)
+    evidence = (abs(spine) / reach, _SPINE), (person.keypoints[HIP:KNEE, 2].min(), _HIPS)
+    new = old + max(0, _LOWEST - old.real) * np.prod([np.interp(*each, (0, 1)) for each in evidence])
     step = (new / max(1, abs(new) / _LONGEST) - old) * up
     head[:2] += step.real, step.imag
     return person if np.array_equal(head, person.head) else person._replace(head=head)
@@ -45,7 +45,7 @@ def collar_of(pose: Posture) -> Iterator[Stroke]:
 
 def _stretch(pose: Posture, head: Head) -> float:
     """From 0 to 1, how clearly a neck is longer than usual."""
-    length = abs(pose.spine[0] - complex(head.x, head.y)) / head.radius if pose.sides else 0
+    length = abs(pose.spine[0] - complex(head.x, head.y)) / head.radius if pose.sides and pose.has_torso else 0
     return float(np.interp(length, (_USUAL, (_USUAL + _LONGEST) / 2), (0, 1)))
 
 

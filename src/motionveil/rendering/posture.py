@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from .._core.types import Float32Array, Silhouette
+from .._core.types import BODY_PARTS, Float32Array, Silhouette
 from ..scene.keypoints import (
     ANKLE,
     BODY,
@@ -32,6 +32,7 @@ from ..scene.keypoints import (
 from .hands import Mitten, as_points
 from .layers import Colour, Stroke
 
+_TORSO = 1 + BODY_PARTS.index("torso")
 LEG_RADII = 0.26, 0.19, 0.13, 0.12, 0.1  # at hip, knee, ankle, heel and toe, in lengths of an upper arm
 _TOE_CAP, _SIDEWAYS = (
     0.165,
@@ -40,7 +41,6 @@ _TOE_CAP, _SIDEWAYS = (
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
-_FAR, _ELBOW = (-0.9, -0.5), (0.3, 0.55)  # those, and confidences of its elbow, between which it shows on its own
 _OF_LEG, _OF_AREA = 0.38, 0.37  # usual length of an upper arm, relative to a leg and to the root of the area of a body
 _FREE = 0.3  # share of an upper arm that the body leaves to the sleeve that is drawn over it
 
@@ -58,7 +58,6 @@ class Side(NamedTuple):
         hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
         sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
         nearness: From 0 to 1, how clearly it is nearer than the middle of the shoulders.
-        upper: The opacity of the upper arm where the whole arm is not drawn.
         shaped: From 0 to 1, how clearly the fingers were seen.
     """
 
@@ -71,7 +70,6 @@ class Side(NamedTuple):
     hidden: float
     sleeve: float
     nearness: float
-    upper: float
     shaped: float
 
     @property
@@ -81,13 +79,14 @@ class Side(NamedTuple):
 
 
 class Posture(NamedTuple):
-    """limbs: the farther first. reach: see `reach_of`. others: heads behind it."""
+    """limbs: the farther first. reach: see `reach_of`. others: heads behind it. has_torso: to draw."""
 
     limbs: list[Side]
     has_joints: bool
     reach: float
     head: Head | None
     others: Sequence[Head]
+    has_torso: bool
 
     @property
     def sides(self) -> list[Side]:
@@ -131,7 +130,7 @@ def posture_of(person: Silhouette, head: Head | None, others: Sequence[Head]) ->
     # A trunk that points at the camera looks short. If legs and area agree on more, the figure would be a stick.
     leg = max(abs(np.diff(each.leg[:3])).sum() * (each.seen > 2) for each in sides)
     reach = float(np.clip(min(_OF_LEG * leg, _OF_AREA * person.shares.sum() ** 0.5), reach, 1.5 * reach))
-    return Posture(sides, bool(keypoints[BODY, 2].max() >= VISIBLE), reach, head, others)
+    return Posture(sides, bool(keypoints[BODY, 2].max() >= VISIBLE), reach, head, others, _TORSO in person.parts)
 
 
 def _side(keypoints: Float32Array, side: int) -> Side:
@@ -154,5 +153,4 @@ def _side(keypoints: Float32Array, side: int) -> Side:
     sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
     lead = (keypoints[SHOULDER:ELBOW, 3].mean() - keypoints[[SHOULDER + side, ELBOW + side], 3].max()) / reach
     nearness = float(np.interp(lead, _BEFORE, (0, 1)))
-    upper = float(np.interp(seen[ELBOW // 2], _ELBOW, (0, 1)) * np.interp(lead, _FAR, (0, 1))) * (1 - opacity)
-    return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness, upper, shaped)
+    return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness, shaped)

@@ -1,0 +1,69 @@
+"""A figure holds together, even if its landmarks do not."""
+
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+import pytest
+
+from motionveil._core.types import Silhouette
+from motionveil.rendering.cloth import Cloth, draw_texture
+from motionveil.rendering.figures import Outfit, layers_of
+from motionveil.rendering.focus import Figure, Focus
+from motionveil.rendering.heads import Heads
+from motionveil.rendering.necks import with_head_on_shoulders
+from motionveil.scene.frames import Subject
+from motionveil.scene.keypoints import HANDS, HIP, KNEE, WRIST, Head
+from motionveil.scene.scene import FRINGE
+
+from ..analysis.test_limbs import GRID, LEFT_ARM, body, true_joints
+
+
+def standing(y: float = 60, radius: float = 17, shift: int = 0, **changes: Any) -> Silhouette:
+    """Somebody whose shoulders are at (180, 90), with a head at this height."""
+    head = np.array(Head(180 + shift, y, radius, 0, 1, 0, 0, -1), np.float32)
+    changes.setdefault("keypoints", true_joints() + np.array([shift, 0, 0, 0], np.float32))
+    person = replace(body(LEFT_ARM).shifted(shift, 0), head=head, **changes)
+    found = Subject([person], [1.0]).silhouette(GRID, range(1, FRINGE))
+    assert found is not None
+    return found
+
+
+def drawn(*people: Silhouette) -> np.ndarray:
+    """On black, the first in blue, and the second in green in front."""
+    picture, figures = np.zeros((*GRID, 3), np.uint8), []
+    for person, colour in zip(people, [(0, 0, 200), (0, 200, 0)], strict=False):
+        (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0.0)
+        figures.append(Figure(person, [*layers_of(person, [], Outfit(colour, colour), cloth, Heads(), 1.0)]))
+    Focus()(picture, figures, np.ones(GRID, bool), None, 0.0)
+    return picture
+
+
+def test_a_head_in_its_place_is_not_moved() -> None:
+    assert with_head_on_shoulders(person := standing()) is person
+
+
+@pytest.mark.parametrize("y", [20, 45, 115])
+def test_a_head_neither_floats_nor_sinks_into_the_chest(y: float) -> None:
+    head = Head(*np.array((person := with_head_on_shoulders(standing(y))).head).tolist())
+    assert 45 < head.y < 75
+    assert drawn(person)[round(head.y) : 150, 176:185].any(2).all()
+
+
+def test_the_head_of_somebody_who_bows_to_the_camera_stays_low() -> None:
+    (keypoints := true_joints())[HIP:KNEE, 1] = 105
+    assert with_head_on_shoulders(person := standing(100, keypoints=keypoints)) is person
+
+
+def test_legs_are_joined_to_the_shoulders() -> None:
+    (cells := body(LEFT_ARM).cells)[55:120] = FRINGE
+    assert drawn(standing(cells=cells))[95:170, 172:189].any(2).all()
+
+
+@pytest.mark.parametrize(("confidence", "radius", "shows"), [(1, 17, True), (0, 17, False), (1, 30, False)])
+def test_a_forearm_with_fingers_lies_on_a_neighbour(confidence: float, radius: float, shows: bool) -> None:
+    keypoints = true_joints()
+    keypoints[HANDS[0], :2] = keypoints[WRIST, :2] + np.linspace(0, (10, 25), 21)
+    keypoints[HANDS[0], 2] = confidence
+    _, green, blue = drawn(standing(keypoints=keypoints), standing(60, radius, 55, number=2))[140, 231]
+    assert (blue > green) == shows
