@@ -38,18 +38,14 @@ def sleeve_of(side: Side, reach: float, head: Layer | None, top: Colour, cloth: 
     upper = layer._replace(fading=(np.hypot(x, y) * np.float32(3 / reach) - 0.8).clip(0, 1))
     upper = upper if head is None else behind(upper, head, 1 - side.nearness)
     fading = np.maximum(np.array(upper.fading), outline([arm[1:]], layer.window), dtype=np.float32)
-    reaching = np.float32(side.shaped) * (
-        1 + _ahead(layer.window, elbow, direction(wrist - elbow)) / (0.2 * reach)
-    ).clip(0, 1)
-    return layer._replace(opacity=side.opacity, fading=fading, reaching=reaching if side.shaped else None)
+    return layer._replace(opacity=side.opacity, fading=fading)
 
 
 def hand_of(side: Side, reach: float, scale: float) -> Layer:
     """The hand and wrist that come out of that sleeve."""
     _, elbow, wrist, _ = side.arm
     hand, sides = (side.mitten.tubes(), _COARSE) if side.hand is None else (tubes_of(side.hand), _FINE)
-    layer = _hand(hand, wrist, wrist + 0.18 * (elbow - wrist), reach, scale, sides)
-    return layer._replace(opacity=side.opacity, reaching=side.shaped or None)
+    return _hand(hand, wrist, wrist + 0.18 * (elbow - wrist), reach, scale, sides)._replace(opacity=side.opacity)
 
 
 def traced_arms(arms: Sleeved, cloth: Cloth, scale: float) -> Iterator[Layer]:

@@ -88,7 +88,7 @@ class Window(NamedTuple):
 class Layer(NamedTuple):
     """A picture (h, w, 4) uint8 in a window. Its outline is where the last channel crosses 128, over `edge` pixels.
 
-    fading: (h, w), a factor on the opacity. reaching: another, for what shows in front of a nearer person's body.
+    fading: (h, w), a factor on the opacity.
     """
 
     window: Window
@@ -96,7 +96,6 @@ class Layer(NamedTuple):
     edge: float
     opacity: float = 1.0
     fading: Float32Array | None = None
-    reaching: Float32Array | float | None = None
 
 
 def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
@@ -126,12 +125,6 @@ def behind(layer: Layer, front: Layer, share: float) -> Layer:
     shape = layer.window.view(front.pixels[..., 3], front.window)
     fading = np.interp(shape, (128, 200), (1, 1 - share)).astype(np.float32)
     return layer._replace(fading=fading if layer.fading is None else fading * layer.fading)
-
-
-def within(layer: Layer, other: Layer, factors: Float32Array | float) -> Layer:
-    """What lies of a layer on another and its rim, with factors (h, w) on its opacity."""
-    inside = factors * np.interp(layer.window.view(other.pixels[..., 3], other.window), (30, 80), (0, 1))
-    return layer._replace(fading=np.asarray(inside if layer.fading is None else inside * layer.fading, np.float32))
 
 
 @contextmanager

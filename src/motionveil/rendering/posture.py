@@ -58,7 +58,6 @@ class Side(NamedTuple):
         hidden: From 0 if the forearm is in front of the body, to 1 if it is behind.
         sleeve: From 0 to 1, how clearly the upper arm stands out from the body.
         nearness: From 0 to 1, how clearly it is nearer than the middle of the shoulders.
-        shaped: From 0 to 1, how clearly the fingers were seen.
     """
 
     arm: list[complex]
@@ -70,7 +69,6 @@ class Side(NamedTuple):
     hidden: float
     sleeve: float
     nearness: float
-    shaped: float
 
     @property
     def sleeve_ends(self) -> tuple[complex, complex]:
@@ -153,4 +151,4 @@ def _side(keypoints: Float32Array, side: int) -> Side:
     sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
     lead = (keypoints[SHOULDER:ELBOW, 3].mean() - keypoints[[SHOULDER + side, ELBOW + side], 3].max()) / reach
     nearness = float(np.interp(lead, _BEFORE, (0, 1)))
-    return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness, shaped)
+    return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness)
