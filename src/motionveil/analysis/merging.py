@@ -71,6 +71,8 @@ def divided_by_place(
     # Nobody is divided from their own head.
     if host.has_joints and host.head is not None and any(each.has_joints and each.head is None for each in people):
         return {}
+    if host.keypoints is not None and all(each.keypoints is None for each in people):  # each limb may be either's
+        people = [each.discarding(host.keypoints) for each in people]
     return {each.track: each for each in people}
 
 

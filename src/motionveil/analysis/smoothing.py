@@ -38,6 +38,7 @@ from .limbs import with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .poles import with_poles
+from .recovery import with_recovered_limbs
 from .remains import with_remains
 from .sightings import sightings, with_steady_depths
 from .spikes import SPIKE_SECONDS, without_spikes
@@ -71,15 +72,16 @@ def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = F
 
 def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
     seconds = _REACH * tuning.keyframe_seconds
-    keyframes = turned(plausible(keyframes), tuning, is_live=is_live)
     if is_live:  # the other steps would take ten more seconds
-        windows = with_context(keyframes, seconds)
+        windows = with_context(turned(plausible(keyframes), tuning, is_live=True), seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
-    keyframes = starmap(_without_flashes, with_context(keyframes, _LOST_SECONDS))
+    originals, keyframes = fork(keyframes)
+    keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
-    keyframes = unblinking(map(with_checked_limbs, map(without_double_hands, bridged(keyframes, tuning))), tuning)
+    keyframes = map(with_recovered_limbs, map(without_double_hands, bridged(keyframes, tuning)), originals)
+    keyframes = unblinking(map(with_checked_limbs, keyframes), tuning)
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
     keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
