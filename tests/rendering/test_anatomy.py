@@ -9,29 +9,33 @@ import pytest
 from motionveil._core.types import Silhouette
 from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
+from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.heads import Heads
-from motionveil.rendering.layers import lay
 from motionveil.rendering.necks import with_head_on_shoulders
 from motionveil.scene.frames import Subject
-from motionveil.scene.keypoints import HIP, KNEE, Head
+from motionveil.scene.keypoints import HANDS, HIP, KNEE, WRIST, Head
 from motionveil.scene.scene import FRINGE
 
 from ..analysis.test_limbs import GRID, LEFT_ARM, body, true_joints
 
 
-def standing(y: float = 60, **changes: Any) -> Silhouette:
+def standing(y: float = 60, radius: float = 17, shift: int = 0, **changes: Any) -> Silhouette:
     """Somebody whose shoulders are at (180, 90), with a head at this height."""
-    person = replace(body(LEFT_ARM), head=np.array(Head(180, y, 17, 0, 1, 0, 0, -1), np.float32), **changes)
+    head = np.array(Head(180 + shift, y, radius, 0, 1, 0, 0, -1), np.float32)
+    changes.setdefault("keypoints", true_joints() + np.array([shift, 0, 0, 0], np.float32))
+    person = replace(body(LEFT_ARM).shifted(shift, 0), head=head, **changes)
     found = Subject([person], [1.0]).silhouette(GRID, range(1, FRINGE))
     assert found is not None
     return found
 
 
-def drawn(person: Silhouette) -> np.ndarray:
-    picture, blue = np.zeros((*GRID, 3), np.uint8), (0, 0, 200)
-    (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0.0)
-    for layer in layers_of(person, [], Outfit(blue, blue), cloth, Heads(), 1.0):
-        lay(picture, 1.0, layer)
+def drawn(*people: Silhouette) -> np.ndarray:
+    """On black, the first in blue, and the second in green in front."""
+    picture, figures = np.zeros((*GRID, 3), np.uint8), []
+    for person, colour in zip(people, [(0, 0, 200), (0, 200, 0)], strict=False):
+        (cloth := Cloth(draw_texture(np.random.default_rng(0)), person)).advance(person, None, 0.0)
+        figures.append(Figure(person, [*layers_of(person, [], Outfit(colour, colour), cloth, Heads(), 1.0)]))
+    Focus()(picture, figures, np.ones(GRID, bool), None, 0.0)
     return picture
 
 
@@ -54,3 +58,12 @@ def test_the_head_of_somebody_who_bows_to_the_camera_stays_low() -> None:
 def test_legs_are_joined_to_the_shoulders() -> None:
     (cells := body(LEFT_ARM).cells)[55:120] = FRINGE
     assert drawn(standing(cells=cells))[95:170, 172:189].any(2).all()
+
+
+@pytest.mark.parametrize(("confidence", "radius", "shows"), [(1, 17, True), (0, 17, False), (1, 30, False)])
+def test_a_forearm_with_fingers_lies_on_a_neighbour(confidence: float, radius: float, shows: bool) -> None:
+    keypoints = true_joints()
+    keypoints[HANDS[0], :2] = keypoints[WRIST, :2] + np.linspace(0, (10, 25), 21)
+    keypoints[HANDS[0], 2] = confidence
+    _, green, blue = drawn(standing(keypoints=keypoints), standing(60, radius, 55, number=2))[140, 231]
+    assert (blue > green) == shows

@@ -38,7 +38,8 @@ def with_recovered_limbs(keyframe: Keyframe, original: Keyframe) -> Keyframe:
         gain, index, limb = max(offers, default=(0, 0, []))
         if gain > _GAIN:
             keypoints = np.array(people[index].keypoints)
-            keypoints[limb] = found[1:] + (0, 0, 0, keypoints[limb[0] - 2, 3] - found[0, 3])
+            keypoints[limb] = found[1:]
+            keypoints[limb, 3] += keypoints[limb[0] - 2, 3] - found[0, 3]
             people[index] = corrected(people[index], keypoints, keyframe.grid)
     return replace(keyframe, detections=tuple(people))
 

@@ -4,18 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import HANDS, HIP, LIMBS, VISIBLE, reach_of, with_sides_of
+from ..scene.keypoints import ELBOW, HANDS, HIP, LIMBS, VISIBLE, reach_of, with_sides_of
 from ..scene.scene import Detection, Keyframe
 from .limbs import is_stretched_out
 from .plausibility import corrected
 
 SPIKE_SECONDS = 0.45  # before and after, which hold two keyframes each
 _DETOUR, _ACCELERATION = 0.4, 120.0  # of a spike, at least: in upper arms, and in these per square second (about 4 g)
-_Sample = tuple[float, Float32Array]  # a time, and the keypoints (64, 4) then
+_JERK = 0.2, 1.0  # detours of shoulders under a steady head that are errors; beyond them, it is another person
+
+
+class _Sample(NamedTuple):
+    time: float
+    keypoints: Float32Array
+    head: Float32Array | None
 
 
 def without_spikes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
@@ -31,23 +38,37 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
     first, now, last = samples[1:4]
     if not (first and now and last):
         return person
-    before, after = now[0] - first[0], last[0] - now[0]
+    before, after = now.time - first.time, last.time - now.time
+    keypoints[:ELBOW, :2] -= _jerk(first, now, last)
     for limb in LIMBS:
         detours = [_detour(samples[start : start + 3], limb) for start in range(3)]
         # Beside a spike, a true place looks like a smaller one.
         is_spike = detours[1] >= max(*detours, _DETOUR, _ACCELERATION * before * after / 2)
         has_fingers = limb[0] < HIP and keypoints[HANDS[limb[0] % 2].start, 2] >= VISIBLE
         if is_spike and not (has_fingers or is_stretched_out(person, limb, grid)):
-            between = first[1] + before / (before + after or 1) * (last[1] - first[1])
+            between = first.keypoints + before / (before + after or 1) * (last.keypoints - first.keypoints)
             keypoints[limb, :2] = between[limb, :2] + _root(keypoints - between, limb)
             keypoints[limb, 3] = between[limb, 3]
     return corrected(person, keypoints, grid)
 
 
+def _jerk(*samples: _Sample) -> Float32Array:
+    """The x and y by which shoulders leave a steady head in the middle one of three samples. It would be dragged along."""
+    times, poses, heads = zip(*samples, strict=True)
+    if all(each is not None for each in heads):
+        shoulders, places = np.array(poses)[:, :ELBOW, :2].mean(1), np.array(heads)[:, :2]
+        if _JERK[0] + 2 * _out_and_back(places, poses) < _out_and_back(shoulders, poses) < _JERK[1]:
+            necks = shoulders - places
+            return np.asarray(necks[1] - [np.interp(times[1], times[::2], each) for each in necks[::2].T])
+    return np.zeros(2, np.float32)
+
+
 def _sample_of(person: Detection, keyframe: Keyframe | None) -> _Sample | None:
     for other in keyframe.detections if keyframe else ():
         if keyframe and other.track == person.track and other.has_joints:
-            return keyframe.time, with_sides_of(np.array(other.keypoints), np.array(person.keypoints))
+            return _Sample(
+                keyframe.time, with_sides_of(np.array(other.keypoints), np.array(person.keypoints)), other.head
+            )
     return None
 
 
@@ -58,8 +79,13 @@ def _root(keypoints: Float32Array, limb: Sequence[int]) -> Float32Array:
 
 def _detour(samples: Sequence[_Sample | None], limb: Sequence[int]) -> float:
     """How many upper arms the wrist or ankle of a limb goes out and back in three samples; 0 unless all show it."""
-    seen = [each[1] for each in samples if each and each[1][limb[1], 2] >= VISIBLE]
+    seen = [each.keypoints for each in samples if each and each.keypoints[limb[1], 2] >= VISIBLE]
     if len(seen) < 3:
         return 0.0
-    one, two, three = (complex(*each[limb[1], :2] - _root(each, limb)) for each in seen)
-    return (abs(two - one) + abs(three - two) - abs(three - one)) / 2 / float(np.median([*map(reach_of, seen)]))
+    return _out_and_back(np.array([each[limb[1], :2] - _root(each, limb) for each in seen]), seen)
+
+
+def _out_and_back(places: Float32Array, poses: Sequence[Float32Array]) -> float:
+    """Half of what the middle one of three places (3, 2) adds to the way, in the upper arms of some poses."""
+    one, two, three = places @ (1, 1j)
+    return float((abs(two - one) + abs(three - two) - abs(three - one)) / 2 / np.median([*map(reach_of, poses)]))

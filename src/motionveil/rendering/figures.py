@@ -37,7 +37,7 @@ from .layers import (
 )
 from .necks import collar_of, is_head_alone, neck_of
 from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
-from .posture import LEG_RADII, Posture, posture_of
+from .posture import LEG_RADII, Posture, Side, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
 # Colours are muted, as networks take bright figures for toys.
@@ -76,16 +76,17 @@ def layers_of(
     if head is not None:
         layers.append(skull := heads.layer(head, scale))
 
-    def add(limb: Layer, hidden: float) -> None:
-        layers.append(behind(limb if skull is None else behind(limb, skull, hidden), body, hidden))
+    def add(limb: Layer, side: Side) -> None:
+        limb = limb if skull is None else behind(limb, skull, side.hidden)
+        layers.append(behind(limb, body, side.hidden)._replace(reaching=side.reaching))
 
     for side in (each for each in sides if each.opacity):
-        add(sleeve_of(side, reach, skull, outfit.top, cloth, scale), side.hidden)
+        add(sleeve_of(side, reach, skull, outfit.top, cloth, scale), side)
         if side.hand is None:
-            add(hand_of(side, reach, scale), side.hidden)
+            add(hand_of(side, reach, scale), side)
     for side in sides:  # nothing hides fingers that were seen
         if side.hand is not None and side.opacity:
-            add(hand_of(side, reach, scale), side.hidden)
+            add(hand_of(side, reach, scale), side)
     layers += traced_arms(outfit.sleeves, cloth, scale)
     return with_shadows(layers, 0.035 * float(np.sqrt(person.shares.sum())))
 

@@ -15,7 +15,7 @@ from ..scene.keypoints import BODY, VISIBLE, Head, direction
 from ..scene.motion import flow_at, warped
 from ..scene.scene import intersection
 from .forearms import is_lone_hand, shows_fingers
-from .layers import Layer, Stroke, Window, behind_poles, blurred, lay, shaded
+from .layers import Layer, Stroke, Window, behind_poles, blurred, lay, shaded, within
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
@@ -23,6 +23,8 @@ _SHARP = 2.0  # cells of blur at which nothing is left of the sharp figure
 _SECONDS = 0.15  # over which the vaguest figures are averaged
 _SCALE = 0.4  # pixels per cell of blurred figures
 _APART, _SHADOW = 0.08, 0.8  # the width of the shadow on a figure, relative to its size, and its darkness
+_NEIGHBOUR = 1.4, 1.6  # ratios of two heads between which the larger comes to be out of reach
+_AVERTED = 0.2, 0.4  # `Head.ahead_x` along an arm, between which a neighbour comes to face away from its owner
 _NEAR = 0.15, 0.5  # shares of the frame between which a shape without landmarks comes too near for the lens
 _LARGE = 2, 5  # widest blurs in cells between which such a shape ceases to be a distant person, who would vanish
 _SHUTTER = 0.025, 0.07  # seconds of motion that blur a body without a head: with joints, and without
@@ -31,7 +33,7 @@ _RIM = 8  # cells in which they fade towards the edge of the cover
 
 
 class Figure(NamedTuple):
-    """Somebody, and the layers of their figure from back to front: body, head if any, and arms.
+    """Somebody, and the layers of their figure from back to front: the body, then any head and arms.
 
     Attributes:
         plainness: From 0 to 1, how little of the recent past they had any landmarks.
@@ -65,7 +67,20 @@ def _set_apart(figures: Sequence[Figure]) -> Iterator[Figure]:
         nearer = (each for each in figures[index:] if intersection(each.person.box, person.box))
         casters = (each.layers[0]._replace(opacity=each.sharpness) for each in nearer)
         body = shaded(body, casters, _APART * float(np.sqrt(person.shares.sum())), 0, _SHADOW)
-        yield figure._replace(layers=[body, *rest])
+        arms = [arm for each in figures[: index - 1] for arm in _arms_around(each, figure)]
+        yield figure._replace(layers=[body, *arms, *rest])
+
+
+def _arms_around(farther: Figure, nearer: Figure) -> Iterator[Layer]:
+    """Yield what lies of somebody's arms on a neighbour. If two embrace, the near arm of each is in front of both."""
+    one, two = farther.person, nearer.person
+    if one.head is None or two.head is None or not intersection(one.box, two.box):
+        return
+    share = np.interp(two.head[2] / one.head[2], _NEIGHBOUR, (1, 0)) * min(farther.sharpness, nearer.sharpness)
+    for layer in farther.layers:
+        facing = np.interp(np.sign(layer.reaching) * Head(*two.head).ahead_x, _AVERTED, (1, 0))
+        if opacity := float(share * facing * abs(layer.reaching)):
+            yield within(layer, nearer.layers[0], opacity)
 
 
 class Focus:

@@ -88,7 +88,7 @@ class Window(NamedTuple):
 class Layer(NamedTuple):
     """A picture (h, w, 4) uint8 in a window. Its outline is where the last channel crosses 128, over `edge` pixels.
 
-    fading: (h, w), a factor on the opacity.
+    fading: (h, w), a factor on the opacity. reaching: of an arm or a hand, see `Side`.
     """
 
     window: Window
@@ -96,6 +96,7 @@ class Layer(NamedTuple):
     edge: float
     opacity: float = 1.0
     fading: Float32Array | None = None
+    reaching: float = 0.0
 
 
 def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
@@ -125,6 +126,12 @@ def behind(layer: Layer, front: Layer, share: float) -> Layer:
     shape = layer.window.view(front.pixels[..., 3], front.window)
     fading = np.interp(shape, (128, 200), (1, 1 - share)).astype(np.float32)
     return layer._replace(fading=fading if layer.fading is None else fading * layer.fading)
+
+
+def within(layer: Layer, other: Layer, share: float) -> Layer:
+    """What lies of a layer on another and its rim, at this share of its opacity."""
+    inside = share * np.interp(layer.window.view(other.pixels[..., 3], other.window), (30, 80), (0, 1))
+    return layer._replace(fading=np.asarray(inside if layer.fading is None else inside * layer.fading, np.float32))
 
 
 @contextmanager
