@@ -13,15 +13,15 @@ from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.necks import with_head_on_shoulders
 from motionveil.scene.frames import Subject
-from motionveil.scene.keypoints import HANDS, HIP, KNEE, WRIST, Head
+from motionveil.scene.keypoints import HIP, KNEE, Head
 from motionveil.scene.scene import FRINGE
 
 from ..analysis.test_limbs import GRID, LEFT_ARM, body, true_joints
 
 
-def standing(y: float = 60, radius: float = 17, shift: int = 0, **changes: Any) -> Silhouette:
+def standing(y: float = 60, shift: int = 0, **changes: Any) -> Silhouette:
     """Somebody whose shoulders are at (180, 90), with a head at this height."""
-    head = np.array(Head(180 + shift, y, radius, 0, 1, 0, 0, -1), np.float32)
+    head = np.array(Head(180 + shift, y, 17, 0, 1, 0, 0, -1), np.float32)
     changes.setdefault("keypoints", true_joints() + np.array([shift, 0, 0, 0], np.float32))
     person = replace(body(LEFT_ARM).shifted(shift, 0), head=head, **changes)
     found = Subject([person], [1.0]).silhouette(GRID, range(1, FRINGE))
@@ -60,10 +60,13 @@ def test_legs_are_joined_to_the_shoulders() -> None:
     assert drawn(standing(cells=cells))[95:170, 172:189].any(2).all()
 
 
-@pytest.mark.parametrize(("confidence", "radius", "shows"), [(1, 17, True), (0, 17, False), (1, 30, False)])
-def test_a_forearm_with_fingers_lies_on_a_neighbour(confidence: float, radius: float, shows: bool) -> None:
-    keypoints = true_joints()
-    keypoints[HANDS[0], :2] = keypoints[WRIST, :2] + np.linspace(0, (10, 25), 21)
-    keypoints[HANDS[0], 2] = confidence
-    _, green, blue = drawn(standing(keypoints=keypoints), standing(60, radius, 55, number=2))[140, 231]
+@pytest.mark.parametrize(
+    ("depth", "radius", "ahead", "shows"),
+    [(-90, 17, -1, True), (0, 17, -1, False), (-90, 30, -1, False), (-90, 17, 0, False)],
+    ids=["embrace", "not the near arm", "somebody much nearer", "somebody who faces the camera"],
+)
+def test_the_near_arm_lies_on_a_partner(depth: float, radius: float, ahead: float, shows: bool) -> None:
+    keypoints, head = true_joints(), np.array(Head(235, 60, radius, 0, 1, ahead, 0, 0), np.float32)
+    keypoints[LEFT_ARM, 3] = depth
+    _, green, blue = drawn(standing(keypoints=keypoints), standing(shift=55, number=2)._replace(head=head))[140, 231]
     assert (blue > green) == shows

@@ -14,7 +14,7 @@ import numpy as np
 from .._core.types import Float32Array
 from ..scene.context import with_context
 from ..scene.keypoints import ELBOW, FAINT, HANDS, LIMBS, VISIBLE, WRIST, Head, direction, reach_of
-from ..scene.scene import Detection, Keyframe
+from ..scene.scene import Detection, Keyframe, intersection
 from .bodies import TRUNK
 from .plausibility import corrected
 
@@ -27,18 +27,19 @@ _SPAN = 2.3  # from a shoulder to its wrist, at most
 _SAME = 0.7  # distance up to which two wrists are the same
 
 
-def with_own_arms(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
-    """Yield keyframes in which such arms are handed over, if the partner has one to spare. They stay covered."""
+def without_borrowed_arms(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Yield keyframes in which such arms are only covered, and drawn on the partner if they lack one."""
     return starmap(_exchanged, with_context(keyframes, _SECONDS))
 
 
 def _exchanged(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     people = [each for each in keyframe.detections if each.number and each.has_joints]
     points = {each: np.array(each.keypoints) for each in people}
-    moves = [(one, side, two) for one, two in permutations(people, 2) for side in _borrowed(one, two, near)]
-    for one, side, _ in moves:
+    pairs = ((one, two) for one, two in permutations(people, 2) if intersection(one.box, two.box))
+    moves = {(one, side): two for one, two in pairs for side in _borrowed(one, two, near)}
+    for one, side in moves:
         points[one][LIMBS[side], 2] = points[one][LIMBS[side], 2].clip(max=FAINT)
-    for one, side, two in moves:
+    for (one, side), two in moves.items():
         points[two] = _with_arm(points[two], np.array(one.keypoints), side)
     found = (corrected(each, points[each], keyframe.grid) if each in points else each for each in keyframe.detections)
     return replace(keyframe, detections=tuple(found))
@@ -50,8 +51,7 @@ def _borrowed(person: Detection, partner: Detection, near: Sequence[Keyframe]) -
     least, reach = sorted(map(reach_of, (keypoints, others)))
     own, theirs = (each[:, :2] @ (1, 1j) / reach for each in (keypoints, others))
     back = np.sign((apart := (own - theirs)[TRUNK].mean()).real)
-    is_close = abs(apart) < _CLOSE and reach < _ALIKE * least
-    if not is_close or back * (_facing(partner, near) - _facing(person, near)) < _FACING:
+    if abs(apart) > _CLOSE or reach > _ALIKE * least:
         return []
     return [
         side
@@ -59,6 +59,7 @@ def _borrowed(person: Detection, partner: Detection, near: Sequence[Keyframe]) -
         if keypoints[HANDS[side].start, 2] < VISIBLE <= keypoints[WRIST + side, 2]
         and (back * np.real([direction(wrist - own[ELBOW + side]), wrist - own[side]]) > _BACKWARDS).all()
         and abs(wrist - theirs[:ELBOW]).min() < _SPAN
+        and back * (_facing(partner, near) - _facing(person, near)) > _FACING
     ]
 
 

@@ -33,10 +33,8 @@ def separated(
         later, last = (last if backwards else keyframe) or keyframe, keyframe
         found = {each.track: each for each in keyframe.detections}
         whole: dict[int, Detection] = {}
-        scraps = {key: each for key, each in found.items() if not backwards and _is_scrap(each, before.get(key))}
-        found = {key: each for key, each in found.items() if key not in scraps}
         lost = [key for key, each in before.items() if key not in found and each.score >= tuning.convincing]
-        times = {key: times[key] for key in lost} | dict.fromkeys(found | scraps, keyframe.time)
+        times = {key: times[key] for key in lost} | dict.fromkeys(found, keyframe.time)
         if backwards:  # any earlier, they were mostly hidden
             lost = [key for key in lost if key not in fragments and times[key] - keyframe.time <= INSTANT]
         if lost and found and (flow := flow_across(later, backwards=backwards)) is not None:
@@ -50,7 +48,6 @@ def separated(
                     pair[key] = replace(pair[key], is_glimpse=True)
                     whole = {host: found[host] for host in pair if host != key} | whole
                 found |= pair
-        found |= {key: united(found[key], each) if key in found else each for key, each in scraps.items()}
         before = {key: each for key, each in found.items() if each.label == PERSON}
         yield replace(keyframe, detections=tuple((found | whole).values()))
 
@@ -98,15 +95,6 @@ def _side_by_side(
     for pose in (host.keypoints, host.doubted):  # each limb may be that of either
         pair = {key: with_covered(each, pose, None, grid) for key, each in pair.items()}
     return pair if all(map(shows_legs, pair.values())) else {}
-
-
-def _is_scrap(person: Detection, last: Detection | None) -> bool:
-    return (
-        last is not None
-        and person.keypoints is None
-        and person.head is None
-        and person.silhouette.sum() < 0.45 * last.silhouette.sum()
-    )
 
 
 def _is_sliver(last: Detection, piece: Detection, rest: Detection) -> bool:

@@ -46,11 +46,11 @@ def with_recovered_limbs(keyframe: Keyframe, original: Keyframe) -> Keyframe:
 
 def _lost_limbs(keyframe: Keyframe, original: Keyframe) -> Iterator[tuple[Float32Array, int]]:
     """Yield the joints (n, 4) of limbs that nobody has now, from shoulder or hip on, and the index of the second."""
-    drawn = [np.array(each.keypoints) for each in keyframe.detections if each.has_joints]
+    drawn = np.array([each.keypoints for each in keyframe.detections if each.has_joints])
     poses = (pose for each in original.detections for pose in each.poses if pose is not each.doubted)
-    for pose, limb in product(poses, LIMBS):
-        ends = (each[limb[1] ^ side, :2] - pose[limb[1], :2] for each in drawn for side in (0, 1))
-        if pose[limb[:2], 2].min() >= CLEAR and all(np.hypot(*each) > _SAME * reach_of(pose) for each in ends):
+    for pose, limb in product(poses, LIMBS) if len(drawn) else ():
+        offsets = drawn[:, [limb[1], limb[1] ^ 1], :2] - pose[limb[1], :2]
+        if pose[limb[:2], 2].min() >= CLEAR and np.hypot(*offsets.T).min() > _SAME * reach_of(pose):
             yield pose[[limb[0] - 2, *limb]], limb[0]
 
 
@@ -68,7 +68,7 @@ def _gain(found: Float32Array, person: Detection, limb: Sequence[int], people: S
     own, group = np.array(person.keypoints), [each for each in people if intersection(each.box, person.box)]
     bones = np.concatenate([bone for each in group for bone in _bones(each, limb if each is person else ())])
     reach, old, is_leg = reach_of(own), own[[limb[0] - 2, *limb[:2]]], limb[0] >= HIP
-    owners = [person] if is_leg else group  # neighbours often get one's arms
+    owners = [person] if is_leg else [each for each in group if each.has_joints]  # neighbours often get one's arms
 
     def explained(joints: Float32Array) -> float:
         points = _along(joints)

@@ -16,6 +16,7 @@ from .plausibility import corrected
 
 SPIKE_SECONDS = 0.45  # before and after, which hold two keyframes each
 _DETOUR, _ACCELERATION = 0.4, 120.0  # of a spike, at least: in upper arms, and in these per square second (about 4 g)
+_GRAVITY = _ACCELERATION / 4  # a shrug is slower
 _JERK = 0.2, 1.0  # detours of shoulders under a steady head that are errors; beyond them, it is another person
 
 
@@ -26,7 +27,7 @@ class _Sample(NamedTuple):
 
 
 def without_spikes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Put such limbs on the way between their places in the keyframes before and after. They stay covered."""
+    """Put such limbs and shoulders on the way between their places before and after. They stay covered."""
     index = near.index(keyframe)
     window = [near[each] if 0 <= each < len(near) else None for each in range(index - 2, index + 3)]
     people = (_mended(each, window, keyframe.grid) if each.has_joints else each for each in keyframe.detections)
@@ -39,7 +40,7 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
     if not (first and now and last):
         return person
     before, after = now.time - first.time, last.time - now.time
-    keypoints[:ELBOW, :2] -= _jerk(first, now, last)
+    keypoints[:ELBOW, :2] -= _jerk([first, now, last], samples)
     for limb in LIMBS:
         detours = [_detour(samples[start : start + 3], limb) for start in range(3)]
         # Beside a spike, a true place looks like a smaller one.
@@ -52,15 +53,25 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
     return corrected(person, keypoints, grid)
 
 
-def _jerk(*samples: _Sample) -> Float32Array:
-    """The x and y by which shoulders leave a steady head in the middle one of three samples. It would be dragged along."""
-    times, poses, heads = zip(*samples, strict=True)
-    if all(each is not None for each in heads):
-        shoulders, places = np.array(poses)[:, :ELBOW, :2].mean(1), np.array(heads)[:, :2]
-        if _JERK[0] + 2 * _out_and_back(places, poses) < _out_and_back(shoulders, poses) < _JERK[1]:
-            necks = shoulders - places
-            return np.asarray(necks[1] - [np.interp(times[1], times[::2], each) for each in necks[::2].T])
-    return np.zeros(2, np.float32)
+def _jerk(samples: Sequence[_Sample], around: Sequence[_Sample | None]) -> Float32Array:
+    """The x and y by which shoulders leave a steady head in the middle one of three samples. around: a few more."""
+    (times, poses, heads), none = zip(*samples, strict=True), np.zeros(2, np.float32)
+    if any(each is None for each in heads):
+        return none
+    least = max(_JERK[0], _GRAVITY * np.diff(times).prod() / 2) + 2 * _out_and_back(np.array(heads)[:, :2], poses)
+    if not least < _out_and_back(np.array(poses)[:, :ELBOW, :2].mean(1), poses) < _JERK[1]:
+        return none
+    necks = _necks(samples) - np.median(_necks(around), 0)
+    between = [np.interp(times[1], times[::2], each) for each in necks[::2].T]
+    # Between two jerks, the true place looks like one.
+    return np.asarray(necks[1] - between) if np.hypot(*between) < np.hypot(*necks[1]) else none
+
+
+def _necks(samples: Sequence[_Sample | None]) -> Float32Array:
+    """The ways (n, 2) from the head to the middle of the shoulders, in the samples that have both."""
+    return np.array(
+        [each.keypoints[:ELBOW, :2].mean(0) - each.head[:2] for each in samples if each and each.head is not None]
+    )
 
 
 def _sample_of(person: Detection, keyframe: Keyframe | None) -> _Sample | None:

@@ -24,7 +24,7 @@ _SECONDS = 0.15  # over which the vaguest figures are averaged
 _SCALE = 0.4  # pixels per cell of blurred figures
 _APART, _SHADOW = 0.08, 0.8  # the width of the shadow on a figure, relative to its size, and its darkness
 _NEIGHBOUR = 1.4, 1.6  # ratios of two heads between which the larger comes to be out of reach
-_AVERTED = 0.2, 0.4  # `Head.ahead_x` along an arm, between which a neighbour comes to face away from its owner
+_FACING = 0.1, 0.25  # `Head.ahead_x` against an arm, between which a neighbour comes to face its owner
 _NEAR = 0.15, 0.5  # shares of the frame between which a shape without landmarks comes too near for the lens
 _LARGE = 2, 5  # widest blurs in cells between which such a shape ceases to be a distant person, who would vanish
 _SHUTTER = 0.025, 0.07  # seconds of motion that blur a body without a head: with joints, and without
@@ -76,9 +76,10 @@ def _arms_around(farther: Figure, nearer: Figure) -> Iterator[Layer]:
     one, two = farther.person, nearer.person
     if one.head is None or two.head is None or not intersection(one.box, two.box):
         return
-    share = np.interp(two.head[2] / one.head[2], _NEIGHBOUR, (1, 0)) * min(farther.sharpness, nearer.sharpness)
+    small, large = sorted((one.head[2], two.head[2]))
+    share = np.interp(large / small, _NEIGHBOUR, (1, 0)) * min(farther.sharpness, nearer.sharpness)
     for layer in farther.layers:
-        facing = np.interp(np.sign(layer.reaching) * Head(*two.head).ahead_x, _AVERTED, (1, 0))
+        facing = np.interp(-np.sign(layer.reaching) * Head(*two.head).ahead_x, _FACING, (0, 1))
         if opacity := float(share * facing * abs(layer.reaching)):
             yield within(layer, nearer.layers[0], opacity)
 

@@ -41,7 +41,8 @@ _TOE_CAP, _SIDEWAYS = (
 _FOREARM, _SPAN = 1.3, 3.2  # longest distances to a hand from elbow and shoulder, in lengths of an upper arm
 _BEHIND = 0.7, 1.2  # depths of a wrist beyond the shoulders between which the body hides it, in the same unit
 _BEFORE = 0.3, 0.45  # leads of an upper arm over the middle of the shoulders between which it hides the head
-_OUT, _NEAR_SIDE = (0.55, 0.7), (1.0, 1.3)  # the same for `reaching`: of a wrist sideways, and of an elbow in depth
+_NEAR_SIDE = 1.0, 1.3  # those of an elbow between which its arm comes to be on the side of the camera
+_OUT = 0.55, 0.7  # sideways distances from a shoulder between which its wrist comes to reach out
 _OF_LEG, _OF_AREA = 0.38, 0.37  # usual length of an upper arm, relative to a leg and to the root of the area of a body
 _FREE = 0.3  # share of an upper arm that the body leaves to the sleeve that is drawn over it
 
@@ -154,6 +155,6 @@ def _side(keypoints: Float32Array, side: int) -> Side:
     sleeve = max(opacity, float(np.interp(seen[ELBOW // 2], (0.4, 0.8), (0, 1)))) * (1 - hidden)
     lead = (keypoints[SHOULDER:ELBOW, 3].mean() - keypoints[[SHOULDER + side, ELBOW + side], 3].max()) / reach
     nearness = float(np.interp(lead, _BEFORE, (0, 1)))
-    out, lead = (wrist - arm[0]).real / reach, (keypoints[:ELBOW, 3].mean() - keypoints[ELBOW + side, 3]) / reach
-    reaching = float(np.sign(out) * np.interp(abs(out), _OUT, (0, 1)) * np.interp(lead, _NEAR_SIDE, (0, 1)))
+    out, ahead = (wrist - arm[0]).real / reach, (keypoints[:ELBOW, 3].mean() - keypoints[ELBOW + side, 3]) / reach
+    reaching = float(np.sign(out) * np.interp(abs(out), _OUT, (0, 1)) * np.interp(ahead, _NEAR_SIDE, (0, 1)))
     return Side(arm, mitten, opacity, hand if has_hand else None, leg, count, hidden, sleeve, nearness, reaching)
