@@ -6,18 +6,19 @@ from typing import Any
 import numpy as np
 import pytest
 
-from motionveil import Rectangle
-from motionveil._core.types import Mask, UInt8Array
+from motionveil import Rectangle, Where
+from motionveil._core.types import BODY_PARTS, Mask, UInt8Array
 from motionveil.analysis.sources import TORSO
 from motionveil.pipeline.methods import where_in
 from motionveil.rendering.cover import feather
 from motionveil.rendering.objects import protected
+from motionveil.rendering.selection import Selection, _merged
 from motionveil.scene.edits import Edit
-from motionveil.scene.frames import Subject
+from motionveil.scene.frames import SceneFrame, Subject
 from motionveil.scene.scene import FRINGE, HEAD, Detection
 from motionveil.scene.storage import Scene, decoded, encoded
 
-from .world import RED, THING, TOP, ColourFinder, covered, film, pixels_of, scene_of
+from .world import RED, THING, TOP, ColourFinder, clips_of, covered, film, pixels_of, scene_of
 
 COUNT = 50
 
@@ -185,3 +186,20 @@ def test_a_known_thing_outlasts_a_doubtful_search_but_not_a_veto(logit: float, i
     cover = covered(frames, scene_of(frames, finder))
     assert not cover[5][ball[5]].any()
     assert (cover[30:][ball[30:]] != is_visible).all()
+
+
+@pytest.mark.parametrize("is_preview", [False, True])
+def test_a_thing_that_flashes_shows_only_in_a_preview(is_preview: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    frames, ball = juggling()
+    keyframes = [*(scene := with_heads(frames)).keyframes()]
+    brief = [each if each is keyframes[4] else replace(each, held=None) for each in keyframes]
+    monkeypatch.setattr(scene, "keyframes", lambda start: iter(brief))
+    selection = Selection(Where(), scene, labels=BODY_PARTS, margin=0.02, is_preview=is_preview)
+    assert np.concatenate([*selection.stream(clips_of(frames))])[ball].all() != is_preview
+
+
+def test_a_thing_uncovers_nobody_whom_another_source_found() -> None:
+    held, person = np.ones((20, 20), bool), Detection(0, 0, np.full((20, 8), TORSO, np.uint8), 0.9)
+    frames = SceneFrame(0, (20, 20), None, [], held), SceneFrame(0, (20, 20), None, [Subject([person], [1.0])])
+    for order in (frames, frames[::-1]):
+        assert np.array(_merged(order).held)[10, [4, 16]].tolist() == [False, True]

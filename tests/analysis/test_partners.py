@@ -6,10 +6,12 @@ import numpy as np
 import pytest
 
 from motionveil.analysis.embraces import without_borrowed_arms
+from motionveil.analysis.merging import divided_by_place
 from motionveil.analysis.recovery import with_recovered_limbs
 from motionveil.analysis.spikes import without_spikes
+from motionveil.analysis.tuning import Tuning
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, VISIBLE, WRIST, Head
-from motionveil.scene.scene import Detection
+from motionveil.scene.scene import Detection, united
 
 from .test_limbs import LEFT_ARM, LEFT_LEG, body, keyframe_of, true_joints
 
@@ -33,6 +35,13 @@ def test_a_rejected_limb_returns_only_if_it_fits_the_silhouette_better(limb: lis
         assert found.doubted is wrong.keypoints
     assert recovered(wrong, right) is right
     assert recovered(body(limb, confidence=0.5), wrong) is wrong
+
+
+def test_a_pose_that_lies_on_two_people_stays_covered_for_both() -> None:
+    one, two, mixed = standing(), standing(90, track=2), true_joints()
+    mixed[: BODY.stop : 2, 0] += 90
+    pair = divided_by_place(two, {1: replace(united(one, two), keypoints=mixed)}, {1: one, 2: two}, Tuning())
+    assert [(each.has_joints, len(each.poses)) for each in pair.values()] == [(False, 1)] * 2
 
 
 def test_nobody_gets_the_leg_of_a_neighbour() -> None:
