@@ -18,7 +18,8 @@ from motionveil.scene.frames import SceneFrame, Subject
 from motionveil.scene.scene import FRINGE, HEAD, Detection
 from motionveil.scene.storage import Scene, decoded, encoded
 
-from .world import RED, THING, TOP, ColourFinder, clips_of, covered, film, pixels_of, scene_of
+from ..conftest import clips_of
+from .world import RED, THING, TOP, ColourFinder, covered, film, pixels_of, scene_of
 
 COUNT = 50
 
