@@ -16,6 +16,8 @@ from motionveil.analysis.persistence import with_lasting_limbs
 from motionveil.analysis.poses import SecondLook
 from motionveil.analysis.sightings import Sighted, with_steady_depths
 from motionveil.analysis.tuning import Tuning
+from motionveil.analysis.votes.limbs import with_calm_limbs
+from motionveil.analysis.votes.voters import Voter
 from motionveil.networks.landmarks import Pose, Square
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, KEYPOINTS, KNEE, LIMBS, VISIBLE, WRIST, mirrored
@@ -169,3 +171,10 @@ def test_an_elbow_does_not_blink() -> None:
     track = [Sighted(time, 0.1, true_joints() if time else np.array(person.keypoints)) for time in (-0.1, 0, 0.1)]
     elbow, wrist = np.array(with_steady_depths(person, track).keypoints)[LEFT_ARM[:2], 2]
     assert wrist < VISIBLE < elbow
+
+
+@pytest.mark.parametrize(("shift", "moved"), [(-20, -20), (40, 0)])
+def test_a_vote_moves_a_faint_arm_but_not_away_from_its_shoulder(shift: int, moved: int) -> None:
+    voter = Voter({0: body(LEFT_ARM, (shift, 0))}, np.zeros((*GRID, 4), np.float32), np.ones(2, np.float32))
+    person = with_calm_limbs(body(LEFT_ARM, confidence=0.1), [voter], GRID)
+    assert (person.poses[0] - true_joints())[WRIST, 0] == pytest.approx(moved, abs=1)

@@ -10,13 +10,14 @@ from motionveil.analysis.merging import divided_by_place
 from motionveil.analysis.recovery import with_recovered_limbs
 from motionveil.analysis.spikes import without_spikes
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.keypoints import BODY, ELBOW, HANDS, VISIBLE, WRIST, Head
+from motionveil.scene.keypoints import BODY, ELBOW, HANDS, VISIBLE, WRIST, Head, reach_of
 from motionveil.scene.scene import Detection, united
 
 from .test_limbs import LEFT_ARM, LEFT_LEG, body, keyframe_of, true_joints
 
 
 def recovered(original: Detection, *people: Detection) -> Detection:
+    original = replace(original, keypoints=None).discarding(original.poses[0])
     return with_recovered_limbs(keyframe_of(*people), keyframe_of(original)).detections[0]
 
 
@@ -29,12 +30,19 @@ def standing(shift: int = 0, ahead: float = 0, track: int = 1) -> Detection:
 @pytest.mark.parametrize("limb", [LEFT_ARM, LEFT_LEG])
 def test_a_rejected_limb_returns_only_if_it_fits_the_silhouette_better(limb: list[int]) -> None:
     right, wrong = body(limb), body(limb, (-40, 0))
-    for original in (right, replace(right, keypoints=None).discarding(true_joints())):
-        found = recovered(original, wrong)
-        assert np.array_equal(np.array(found.keypoints), true_joints())
-        assert found.doubted is wrong.keypoints
+    found = recovered(right, wrong)
+    assert np.array_equal(np.array(found.keypoints), true_joints())
+    assert found.doubted is wrong.keypoints
+    (posed,) = with_recovered_limbs(keyframe_of(wrong), keyframe_of(right)).detections
+    assert (posed is wrong) == (limb is LEFT_ARM)
     assert recovered(wrong, right) is right
     assert recovered(body(limb, confidence=0.5), wrong) is wrong
+
+
+def test_a_long_arm_does_not_make_a_figure_swell() -> None:
+    found = recovered(body(LEFT_ARM, (7, 16)), wrong := body(LEFT_ARM, (-40, 0)))
+    assert found is not wrong
+    assert reach_of(found.poses[0]) == pytest.approx(reach_of(wrong.poses[0]))
 
 
 def test_a_pose_that_lies_on_two_people_stays_covered_for_both() -> None:

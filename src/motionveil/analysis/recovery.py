@@ -27,21 +27,32 @@ _GAIN = 0.5  # length of silhouette that a limb must explain, beyond what the on
 
 
 def with_recovered_limbs(keyframe: Keyframe, original: Keyframe) -> Keyframe:
-    """Give the limbs that only the original of a keyframe has to those whose silhouettes they explain better."""
-    people = [*keyframe.detections]
+    """Give the limbs that only the original of a keyframe has to those whose silhouettes they explain better.
+
+    Whoever had a pose of their own gets no arms: too much else, such as a bag or a rope, would pass for one.
+    """
+    people, posed = [*keyframe.detections], {each.track for each in original.detections if each.has_joints}
     for found, kind in _lost_limbs(keyframe, original):
         offers = [
             (_gain(found, person, limb, people), index, limb)
             for (index, person), limb in product(enumerate(people), LIMBS)
-            if limb[0] // 2 == kind // 2 and _may_own(found, person, limb)
+            if limb[0] // 2 == kind // 2
+            and (kind >= HIP or person.track not in posed)
+            and _may_own(found, person, limb)
         ]
         gain, index, limb = max(offers, default=(0, 0, []))
         if gain > _GAIN:
-            keypoints = np.array(people[index].keypoints)
-            keypoints[limb] = found[1:]
-            keypoints[limb, 3] += keypoints[limb[0] - 2, 3] - found[0, 3]
-            people[index] = corrected(people[index], keypoints, keyframe.grid)
+            people[index] = corrected(people[index], _attached(found, people[index], limb), keyframe.grid)
     return replace(keyframe, detections=tuple(people))
+
+
+def _attached(found: Float32Array, person: Detection, limb: Sequence[int]) -> Float32Array:
+    """Somebody's keypoints (64, 4) with other joints of a limb. A longer upper arm would make their figure swell."""
+    reach, root = reach_of(keypoints := np.array(person.keypoints)), limb[0] - 2
+    keypoints[limb] = found[1:]
+    keypoints[limb, 3] += keypoints[root, 3] - found[0, 3]
+    keypoints[limb, :2] += (keypoints[root] - found[1])[:2] * max(0, 1 - reach / reach_of(keypoints))
+    return keypoints
 
 
 def _lost_limbs(keyframe: Keyframe, original: Keyframe) -> Iterator[tuple[Float32Array, int]]:

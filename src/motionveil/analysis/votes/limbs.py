@@ -32,6 +32,7 @@ from .voters import Voter
 _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
+_LONGEST = 1.25  # upper arm in a vote, relative to the usual one
 _WIDTH = 0.36  # of a limb, in upper arms
 
 
@@ -44,6 +45,8 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
     for joints in (TRUNK, *LIMBS):
         points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
         logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)
+        if joints[0] in (ELBOW, ELBOW + 1):  # flow can leave an arm on the background, far from its shoulder
+            logs[np.hypot(*(points[:, 0] - own[joints[0] - 2, :2]).T) > _LONGEST * reach] = -np.inf
         apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
         support = np.exp(logs + 2 * np.log(seen.clip(0.05)).mean(1) - apart**2)
         best = support.sum(1).argmax()
