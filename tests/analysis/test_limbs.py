@@ -175,6 +175,7 @@ def test_an_elbow_does_not_blink() -> None:
 
 @pytest.mark.parametrize(("shift", "moved"), [(-20, -20), (40, 0)])
 def test_a_vote_moves_a_faint_arm_but_not_away_from_its_shoulder(shift: int, moved: int) -> None:
-    voter = Voter({0: body(LEFT_ARM, (shift, 0))}, np.zeros((*GRID, 4), np.float32), np.ones(2, np.float32))
+    (maps := np.zeros((*GRID, 4), np.float32))[..., 0] = -shift
+    voter = Voter({0: body(LEFT_ARM)}, maps, np.ones(2, np.float32))
     person = with_calm_limbs(body(LEFT_ARM, confidence=0.1), [voter], GRID)
     assert (person.poses[0] - true_joints())[WRIST, 0] == pytest.approx(moved, abs=1)

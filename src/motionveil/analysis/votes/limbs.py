@@ -32,7 +32,7 @@ from .voters import Voter
 _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
-_LONGEST = 1.25  # upper arm in a vote, relative to the usual one
+_LONGEST = 1.25  # upper arm in a vote, relative to the usual one. The pose that is voted on may be crumpled
 _WIDTH = 0.36  # of a limb, in upper arms
 
 
@@ -42,11 +42,13 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
     keypoints, reach = own.copy(), reach_of(own)
     votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
     distances = imaging.distance_transform(~(person.silhouette | (person.cells > UNSEEN))).clip(max=9_999)
+    others = filter(None, (each.people.get(person.track) for each in voters))
+    longest = _LONGEST * max(reach, np.median([reach_of(each.poses[0]) for each in others if each.has_joints] or 0))
     for joints in (TRUNK, *LIMBS):
         points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
         logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)
         if joints[0] in (ELBOW, ELBOW + 1):  # flow can leave an arm on the background, far from its shoulder
-            logs[np.hypot(*(points[:, 0] - own[joints[0] - 2, :2]).T) > _LONGEST * reach] = -np.inf
+            logs[np.hypot(*(points[:, 0] - own[joints[0] - 2, :2]).T) > longest] = -np.inf
         apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
         support = np.exp(logs + 2 * np.log(seen.clip(0.05)).mean(1) - apart**2)
         best = support.sum(1).argmax()
