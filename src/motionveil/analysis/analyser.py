@@ -49,6 +49,7 @@ from .poses.fusion import Fusion
 from .poses.truncation import Continuation
 from .propagation import Propagation
 from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
+from .slivers import Slivers
 from .smoothing import smoothed
 from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
 from .things import ThingFinder
@@ -138,11 +139,17 @@ class Analyser:
 
     def _tracked(self, stretches: Iterable[Sequence[Frame]], tracker: Tracker) -> Iterator[Keyframe]:
         last: _Look | None = None
+        with_slivers = Slivers(self.people.classifier, self.tuning) if self.people and self.landmarks else None
+
+        def tracked(keyframe: Keyframe, frame: Frame) -> Keyframe:
+            return tracker(with_slivers(keyframe, frame) if with_slivers else keyframe)
+
         for stretch in stretches:
             if last is None or stretch[0].flow is None:
                 last = self._verified(self._look(stretch[0]))
                 reference, unchanged = last.frame.grey, np.zeros(last.frame.grid, bool)
-                yield tracker(Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections))
+                keyframe = Keyframe(last.frame.index, (last.frame.time,), None, unchanged, last.detections)
+                yield tracked(keyframe, last.frame)
                 continue
             onwards = displacements(_flows(stretch))[1][0]
             end = self._look(stretch[-1], places=_moved(tracker.expected, onwards, last.frame.grid))
@@ -156,7 +163,8 @@ class Analyser:
                 times, is_fading = tuple(each.time for each in steps), any(each.is_fading for each in steps)
                 expected = warped(last.frame.picture, backwards)
                 missed = imaging.differs(look.frame.picture, expected, self.tuning.changed_level)
-                yield tracker(Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading, missed))
+                keyframe = Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading, missed)
+                yield tracked(keyframe, look.frame)
                 last = look
 
     def _followed(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:

@@ -42,6 +42,7 @@ from .poles import with_poles
 from .recovery import with_recovered_limbs
 from .remains import with_remains
 from .sightings import sightings, with_steady_depths
+from .slivers import with_slivers_of, without_slivers
 from .spikes import SPIKE_SECONDS, without_spikes
 from .tuning import CERTAIN, INSTANT, Tuning
 from .turns import turned
@@ -62,6 +63,11 @@ Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
+    complete, others = fork(keyframes)
+    return map(with_slivers_of, _with_guesses(map(without_slivers, others), tuning, is_live=is_live), complete)
+
+
+def _with_guesses(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
     originals, copies = fork(keyframes)
     known = (replace(each, detections=tuple(map(Detection.without_guesses, each.detections))) for each in copies)
     for keyframe, original in zip(_stages(known, tuning, is_live=is_live), originals, strict=True):
