@@ -25,6 +25,7 @@ from ..scene.scene import (
     whole,
 )
 from .refinement import Summary, centre_of, gap_at
+from .slivers import without_slivers
 from .tuning import INDISTINCT, INSTANT, Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
@@ -206,7 +207,8 @@ def _may_have_left(person: Detection, width: int) -> bool:
 
 def _is_behind(place: Detection, keyframe: Keyframe, tuning: Tuning) -> bool:
     """Whether people who are detected leave no more than a sliver of a place visible."""
-    hidden = sum(shared_cells(place, each) for each in keyframe.detections if not each.is_assumed)
+    seen = (each for each in without_slivers(keyframe).detections if not each.is_assumed)
+    hidden = sum(shared_cells(place, each) for each in seen)
     return bool(hidden >= (1 - tuning.sliver) * np.count_nonzero(place.cells))
 
 

@@ -56,7 +56,7 @@ def divided_by_place(
     lost: Detection, found: Mapping[int, Detection], expected: Mapping[int, Detection], tuning: Tuning
 ) -> dict[int, Detection]:
     """Somebody who is lost, and the detection in which they are, by their tracks; empty if they are in none."""
-    host = max(found.values(), key=lambda each: shared_cells(each, lost))
+    host = _host_of(lost, found)
     if host.track not in expected:
         return {}
     own, theirs = (each.silhouette_in(host.box) for each in (expected[host.track], lost))
@@ -76,6 +76,10 @@ def divided_by_place(
     return {each.track: each for each in people}
 
 
+def _host_of(lost: Detection, found: Mapping[int, Detection]) -> Detection:
+    return max(found.values(), key=lambda each: (each.label == lost.label, shared_cells(each, lost)))
+
+
 def _side_by_side(
     lost: Detection,
     found: Mapping[int, Detection],
@@ -87,7 +91,7 @@ def _side_by_side(
 
     In a hug, the pose network puts the head of one on the body of the other. These joints are only covered.
     """
-    host = max(found.values(), key=lambda each: shared_cells(each, lost))
+    host = _host_of(lost, found)
     bare = {host.track: replace(host, keypoints=None, doubted=None)}
     pair = divided_by_place(lost, bare, expected, tuning)
     if any(each.silhouette.sum() < _WHOLE * expected[key].silhouette.sum() for key, each in pair.items()):

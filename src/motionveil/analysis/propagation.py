@@ -88,7 +88,7 @@ class Propagation:
     ) -> Sequence[Detection]:
         """Somebody who is lost, and the rest of the detection in which they are; or nothing."""
         lost = expected[key]
-        host = max(found.values(), key=lambda each: _share_in(each, lost))
+        host = max(found.values(), key=lambda each: (each.label == PERSON, _share_in(each, lost)))
         former, is_near = expected.get(host.track), are_at_one_depth(length_of(host.box), length_of(lost.box))
         if former is None or not (is_near and shared_cells(host, lost)):
             return ()

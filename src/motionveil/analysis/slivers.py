@@ -18,13 +18,13 @@ from ..networks.dinov2 import PersonMaps
 from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, union, whole
 from .keyframes import Frame
 from .opinion import PATCHES, Opinion
-from .tuning import Tuning
+from .tuning import INSTANT, Tuning
 
-SLIVER = "sliver"
+SLIVER = ":sliver"  # no template can have this name
 _PATCHES = 220  # of the first look
 _CLEAR, _FAINT = 0.78, 0.25  # probability that a sliver must reach, and from which a cell beside it is covered
 _RIM = 0.35  # by which DINOv2 errs at outlines
-_THICKEST = 1.25  # half its width; whatever is thicker, the other stages have seen well enough to reject
+_THICKEST = 1.0  # half its width; whatever is thicker, the other stages have seen well enough to reject
 _LEAST = 0.08  # area of a sliver, and of a change that is worth a look
 _SCORE = 0.2  # too low for a track to be convincing
 
@@ -34,18 +34,20 @@ class Slivers:
 
     def __init__(self, classifier: Callable[[UInt8Array, int], PersonMaps], tuning: Tuning) -> None:
         self._classifier, self._tuning, self._due = classifier, tuning, -np.inf
-        self._before: list[Detection] = []
+        self._recent: list[tuple[float, Detection]] = []
 
     def __call__(self, keyframe: Keyframe, frame: Frame) -> Keyframe:
         """A keyframe with its slivers. DINOv2 looks now and then, and whenever a likely place has changed."""
         people = [each for each in keyframe.detections if each.label == PERSON]
         patch, begins = float(np.sqrt(keyframe.changed.size / _PATCHES)), keyframe.flows is None
         free = imaging.distance_transform(~union(people, keyframe.grid)) > _RIM * patch
-        places = free & _likely_places([] if begins else self._before, keyframe.grid, patch)
-        self._before = [each for each in people if each.score >= self._tuning.convincing]
+        recent = [(time, each) for time, each in self._recent if 0 < keyframe.time - time <= INSTANT / 2 and not begins]
+        places = free & _likely_places((each for _, each in recent), keyframe.grid, patch)
+        self._recent = recent + [(keyframe.time, each) for each in people if each.score >= self._tuning.convincing]
         if not (begins or keyframe.time >= self._due or (places & keyframe.changed).sum() > _LEAST * patch**2):
             return keyframe
         found = [*self._found(frame.bright, free, places, patch)]
+        self._recent += [(keyframe.time, each) for each in found]
         self._due = keyframe.time + (0 if found else self._tuning.thorough_seconds)
         return replace(keyframe, detections=(*keyframe.detections, *found))
 
@@ -64,7 +66,7 @@ class Slivers:
 
 
 def _likely_places(before: Iterable[Detection], grid: tuple[int, int], patch: float) -> Mask:
-    """The edge of the frame, and the silhouettes of the keyframe before."""
+    """The edge of the frame, and the silhouettes of those who were there a moment ago."""
     is_edge, width = np.ones(grid, bool), 1 + int(_RIM * patch)
     is_edge[width:-width, width:-width] = False
     return is_edge | _silhouettes(before, grid)

@@ -62,9 +62,10 @@ class Tracker:
         present, hosts = {each.track: each for each in detections}, set[int]()
         for key, lost in self._tracks.items():
             candidates = () if key in present or lost.best < self._tuning.convincing else detections
-            host = max(candidates, key=lambda each: shared_cells(each, lost.expected), default=None)
+            alike = (each for each in candidates if each.label == lost.expected.label)
+            host = max(alike, key=lambda each: shared_cells(each, lost.expected), default=None)
             least = self._tuning.sliver * np.count_nonzero(lost.expected.cells)
-            if host is None or host.label != lost.expected.label or shared_cells(host, lost.expected) < least:
+            if host is None or shared_cells(host, lost.expected) < least:
                 self._tracks[key] = replace(lost, is_passed=False)
             elif not are_at_one_depth(lost.length, length_of(host.box)):
                 self._tracks[key] = replace(lost, is_passed=True)

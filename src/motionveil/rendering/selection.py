@@ -404,6 +404,7 @@ def subject_at(pick: Pick, frame: SceneFrame, size: tuple[int, ...]) -> Subject:
     cell = column, row, column + 1, row + 1
     found = [each for each in frame.subjects if each.views[0].within(cell).any()]
     found.sort(key=lambda each: not each.views[0].silhouette_in(cell).any())
+    found.sort(key=lambda each: each.views[0].is_glimpse and not each.views[0].number)  # these cannot be kept
     if not found:
         raise OptionError(
             f"nobody was found at {pick.x:g},{pick.y:g} at {pick.time:.2f} s; choose a point in the middle of a person"
