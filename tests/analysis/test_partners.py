@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from motionveil.analysis.embraces import without_borrowed_arms
+from motionveil.analysis.embraces import with_wrapped_arms, without_borrowed_arms
 from motionveil.analysis.merging import divided_by_place
 from motionveil.analysis.recovery import with_recovered_limbs
 from motionveil.analysis.spikes import without_spikes
@@ -94,3 +94,17 @@ def test_shoulders_do_not_dart_without_their_head(
         person.poses[0][:ELBOW, 0] += shift
     near = [replace(keyframe_of(each), times=(index * seconds,)) for index, each in enumerate(track)]
     assert without_spikes(near[2], near).detections[0].poses[0][:ELBOW, 0].mean() == pytest.approx(180 + left)
+
+
+@pytest.mark.parametrize(
+    ("apart", "row", "fingers", "wraps"),
+    [(45, 100, 0, True), (45, 100, 1, False), (45, 40, 0, False), (100, 100, 0, False)],
+    ids=["embrace", "fingers", "waving", "pointing"],
+)
+def test_no_hand_sticks_out_of_the_back_of_a_partner(apart: int, row: int, fingers: int, wraps: bool) -> None:
+    person, partner = standing(), standing(apart, track=2)
+    own, back = person.poses[0], partner.left + np.flatnonzero(partner.silhouette[100 - partner.top]).max()
+    own[LEFT_ARM, :2], own[ELBOW, :2], own[HANDS[0], 2] = (back, row), (220, (row + 100) / 2), fingers
+    found = with_wrapped_arms(keyframe_of(person, partner)).detections[0]
+    assert back - found.poses[0][WRIST, 0] == pytest.approx(0.7 * reach_of(own) * wraps, abs=4)
+    assert found.poses[-1] is own

@@ -70,3 +70,16 @@ def test_the_near_arm_lies_on_a_partner(depth: float, radius: float, ahead: floa
     keypoints[LEFT_ARM, 3] = depth
     _, green, blue = drawn(standing(keypoints=keypoints), standing(shift=55, number=2)._replace(head=head))[140, 231]
     assert (blue > green) == shows
+
+
+@pytest.mark.parametrize(
+    ("depth", "radius", "is_hidden"),
+    [(90, 17, True), (0, 17, False), (90, 9, False)],
+    ids=["embrace", "not the far arm", "somebody much farther"],
+)
+def test_the_far_arm_goes_behind_a_partner(depth: float, radius: float, is_hidden: bool) -> None:
+    keypoints, head = true_joints(), np.array(Head(235, 60, radius, 0, 1, -1, 0, 0), np.float32)
+    keypoints[LEFT_ARM, 3] = depth
+    partner = standing(shift=55)._replace(head=head)
+    _, green, blue = drawn(partner, standing(keypoints=keypoints, number=2))[140, 231]
+    assert (blue > green) == is_hidden

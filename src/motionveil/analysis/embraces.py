@@ -1,6 +1,6 @@
-"""In an embrace, a forearm that points at somebody's own back is their partner's. Lengths are in upper arms.
+"""The arms of those who embrace. Lengths are in upper arms.
 
-The pose network sees one person at a time, and gives them any arm that lies on them.
+The pose network sees one person at a time. It gives them any arm that lies on them, and straightens one that wraps.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ import numpy as np
 
 from .._core.types import Float32Array
 from ..scene.context import with_context
-from ..scene.keypoints import ELBOW, FAINT, HANDS, LIMBS, VISIBLE, WRIST, Head, direction, reach_of
-from ..scene.scene import Detection, Keyframe, intersection
+from ..scene.keypoints import ELBOW, FAINT, HANDS, INDEX, LIMBS, VISIBLE, WRIST, Head, direction, reach_of
+from ..scene.scene import Detection, Keyframe, intersection, united
 from .bodies import TRUNK
 from .plausibility import corrected
 
@@ -25,10 +25,13 @@ _FACING = 1.1  # least sum of `Head.ahead_x` of both, each towards the other
 _BACKWARDS = 0.6, 0.3  # least cosine of such a forearm, and least distance of its wrist behind the shoulder
 _SPAN = 2.3  # from a shoulder to its wrist, at most
 _SAME = 0.7  # distance up to which two wrists are the same
+_HAND, _FOLD = 0.7, 1.4  # the length of a hand, and the most by which an arm that wraps looks shorter
+# Between these, an arm comes to be around a partner: its cosine, and how far its wrist is beyond and below their neck.
+_AROUND = (0.4, 0.7), (-0.3, 0.0), (-0.9, -0.5)
 
 
 def without_borrowed_arms(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
-    """Yield keyframes in which such arms are only covered, and drawn on the partner if they lack one."""
+    """A forearm that points at somebody's own back is only covered, and drawn on their partner if they lack one."""
     return starmap(_exchanged, with_context(keyframes, _SECONDS))
 
 
@@ -80,3 +83,48 @@ def _with_arm(keypoints: Float32Array, other: Float32Array, side: int) -> Float3
     arm[0, :2] += (keypoints[own] - other[side])[:2] / 3  # the elbow was drawn towards the wrong shoulder
     keypoints[LIMBS[own]] = arm
     return keypoints
+
+
+def with_wrapped_arms(keyframe: Keyframe) -> Keyframe:
+    """A keyframe in which no hand sticks out of the back of those who embrace, unless it was seen there."""
+    people = [each for each in keyframe.detections if each.number and each.has_joints]
+    found = (_wrapped(each, people, keyframe.grid) if each in people else each for each in keyframe.detections)
+    return replace(keyframe, detections=tuple(found))
+
+
+def _wrapped(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> Detection:
+    """Thresholds would make arms jump, so each move is weighted by its evidence."""
+    others = (each for each in people if each is not person and intersection(each.box, person.box))
+    partner = max(others, key=lambda each: _closeness(person, each), default=None)
+    if partner is None or not (closeness := _closeness(person, partner)):
+        return person
+    reach = reach_of(keypoints := np.array(person.keypoints))
+    own, theirs = (np.array(each.keypoints)[:, :2] @ (1, 1j) / reach for each in (person, partner))
+    ahead = np.sign((theirs - own)[TRUNK].mean().real)
+    for side in (side for side in (0, 1) if keypoints[HANDS[side].start, 2] < VISIBLE):
+        elbow, wrist = own[[ELBOW + side, WRIST + side]]
+        seen, beyond = np.interp(keypoints[WRIST + side, 2], (FAINT, VISIBLE), (0, 1)), wrist - theirs[:ELBOW].mean()
+        evidence = ahead * direction(wrist - elbow).real, ahead * beyond.real, beyond.imag
+        around = np.prod([np.interp(*each, (0, 1)) for each in zip(evidence, _AROUND, strict=True)])
+        steps = -seen * around * _overshoot(keypoints, side, united(person, partner), grid) * np.r_[0.5, 1, 1, 1, 1]
+        keypoints[LIMBS[side], :2] += closeness * np.column_stack([steps.real, steps.imag])
+    return corrected(person, keypoints, grid)
+
+
+def _closeness(person: Detection, other: Detection) -> float:
+    """From 0 to 1, how clearly two people with joints are close enough to embrace."""
+    one, two = np.array(person.keypoints), np.array(other.keypoints)
+    least, reach = sorted(map(reach_of, (one, two)))
+    excess = max(np.hypot(*(one - two)[TRUNK, :2].mean(0)) / reach / _CLOSE, reach / least / _ALIKE)
+    return float(np.interp(excess, (1, 1.2), (1, 0)))
+
+
+def _overshoot(keypoints: Float32Array, side: int, pair: Detection, grid: tuple[int, int]) -> complex:
+    """By how much a hand sticks out of a silhouette, along its forearm, as x + iy in cells."""
+    elbow, wrist, knuckle = keypoints[np.add([ELBOW, WRIST, INDEX], side), :2] @ (1, 1j)
+    tip = wrist + _HAND * (reach := reach_of(keypoints)) * direction(knuckle - wrist + 0.1 * (wrist - elbow))
+    for step in np.linspace(0, _FOLD * reach, 30) * direction(wrist - elbow):
+        x, y = np.clip([round((tip - step).real), round((tip - step).imag)], 0, np.subtract(grid[::-1], 1)).tolist()
+        if pair.silhouette_in((x - 1, y - 1, x + 2, y + 2)).any():
+            return complex(step)
+    return 0j  # the silhouette lacks the whole forearm

@@ -31,7 +31,7 @@ from ..scene.scene import (
 )
 from .bodies import GROWTH
 from .doubles import without_double_hands
-from .embraces import without_borrowed_arms
+from .embraces import with_wrapped_arms, without_borrowed_arms
 from .enclosure import without_enclosed
 from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
@@ -90,7 +90,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = map(with_recovered_limbs, map(without_double_hands, bridged(keyframes, tuning)), originals)
     keyframes = unblinking(without_borrowed_arms(map(with_checked_limbs, keyframes)), tuning)
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
-    keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
+    keyframes = starmap(without_spikes, with_context(map(with_wrapped_arms, keyframes), SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
     return with_remains(with_poles(without_enclosed(keyframes)))

@@ -78,7 +78,7 @@ def layers_of(
 
     def add(limb: Layer, side: Side) -> None:
         limb = limb if skull is None else behind(limb, skull, side.hidden)
-        layers.append(behind(limb, body, side.hidden)._replace(reaching=side.reaching))
+        layers.append(behind(limb, body, side.hidden)._replace(reaching=side.reaching, hidden=side.hidden))
 
     for side in (each for each in sides if each.opacity):
         add(sleeve_of(side, reach, skull, outfit.top, cloth, scale), side)

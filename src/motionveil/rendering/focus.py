@@ -15,7 +15,7 @@ from ..scene.keypoints import BODY, VISIBLE, Head, direction
 from ..scene.motion import flow_at, warped
 from ..scene.scene import intersection
 from .forearms import is_lone_hand, shows_fingers
-from .layers import Layer, Stroke, Window, behind_poles, blurred, lay, shaded, within
+from .layers import Layer, Stroke, Window, behind, behind_poles, blurred, lay, shaded, within
 
 _BLUR, _WIDEST = 0.07, 0.022  # of the vaguest figures: relative to their size, and at most to the short side
 _TOLERANCE = 1.5  # cells of blur that are left out, as small outlines always jump a little
@@ -24,6 +24,7 @@ _SECONDS = 0.15  # over which the vaguest figures are averaged
 _SCALE = 0.4  # pixels per cell of blurred figures
 _APART, _SHADOW = 0.08, 0.8  # the width of the shadow on a figure, relative to its size, and its darkness
 _NEIGHBOUR = 1.4, 1.6  # ratios of two heads between which the larger comes to be out of reach
+_LEVEL = 1.5, 2.5  # the same for the rows between their feet, in radii of a head
 _FACING = 0.1, 0.25  # `Head.ahead_x` against an arm, between which a neighbour comes to face its owner
 _NEAR = 0.15, 0.5  # shares of the frame between which a shape without landmarks comes too near for the lens
 _LARGE = 2, 5  # widest blurs in cells between which such a shape ceases to be a distant person, who would vanish
@@ -67,20 +68,30 @@ def _set_apart(figures: Sequence[Figure]) -> Iterator[Figure]:
         nearer = (each for each in figures[index:] if intersection(each.person.box, person.box))
         casters = (each.layers[0]._replace(opacity=each.sharpness) for each in nearer)
         body = shaded(body, casters, _APART * float(np.sqrt(person.shares.sum())), 0, _SHADOW)
-        arms = [arm for each in figures[: index - 1] for arm in _arms_around(each, figure)]
+        arms = list[Layer]()
+        for other in (each for each in figures[: index - 1] if _abreast(each, figure)):
+            arms += _arms_around(other, figure)
+            for front in other.layers[:2]:  # the far arm goes behind the body and the head of a partner
+                rest = [behind(each, front, each.hidden * _abreast(other, figure)) for each in rest]
         yield figure._replace(layers=[body, *arms, *rest])
+
+
+def _abreast(farther: Figure, nearer: Figure) -> float:
+    """From 0 to 1, how clearly two figures with heads overlap, and are at one distance from the camera."""
+    one, two = farther.person, nearer.person
+    if one.head is None or two.head is None or not intersection(one.box, two.box):
+        return 0.0
+    small, large = sorted((one.head[2], two.head[2]))
+    feet = [each.box[1] + imaging.box_of(each.shares > 0.5)[0].stop for each in (one, two)]
+    share = np.interp(large / small, _NEIGHBOUR, (1, 0)) * np.interp(np.ptp(feet) / large, _LEVEL, (1, 0))
+    return float(share) * min(farther.sharpness, nearer.sharpness)
 
 
 def _arms_around(farther: Figure, nearer: Figure) -> Iterator[Layer]:
     """Yield what lies of somebody's arms on a neighbour. If two embrace, the near arm of each is in front of both."""
-    one, two = farther.person, nearer.person
-    if one.head is None or two.head is None or not intersection(one.box, two.box):
-        return
-    small, large = sorted((one.head[2], two.head[2]))
-    share = np.interp(large / small, _NEIGHBOUR, (1, 0)) * min(farther.sharpness, nearer.sharpness)
-    for layer in farther.layers:
-        facing = np.interp(-np.sign(layer.reaching) * Head(*two.head).ahead_x, _FACING, (0, 1))
-        if opacity := float(share * facing * abs(layer.reaching)):
+    for layer in (each for each in farther.layers if each.reaching):
+        facing = np.interp(-np.sign(layer.reaching) * Head(*np.array(nearer.person.head)).ahead_x, _FACING, (0, 1))
+        if opacity := float(_abreast(farther, nearer) * facing * abs(layer.reaching)):
             yield within(layer, nearer.layers[0], opacity)
 
 

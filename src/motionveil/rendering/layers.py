@@ -88,7 +88,7 @@ class Window(NamedTuple):
 class Layer(NamedTuple):
     """A picture (h, w, 4) uint8 in a window. Its outline is where the last channel crosses 128, over `edge` pixels.
 
-    fading: (h, w), a factor on the opacity. reaching: of an arm or a hand, see `Side`.
+    fading: (h, w), a factor on the opacity. reaching, hidden: of an arm or a hand, see `Side`.
     """
 
     window: Window
@@ -97,6 +97,7 @@ class Layer(NamedTuple):
     opacity: float = 1.0
     fading: Float32Array | None = None
     reaching: float = 0.0
+    hidden: float = 0.0
 
 
 def lay(canvas: UInt8Array, scale: float, layer: Layer) -> None:
