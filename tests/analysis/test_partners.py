@@ -108,3 +108,14 @@ def test_no_hand_sticks_out_of_the_back_of_a_partner(apart: int, row: int, finge
     found = with_wrapped_arms(keyframe_of(person, partner)).detections[0]
     assert back - found.poses[0][WRIST, 0] == pytest.approx(0.7 * reach_of(own) * wraps, abs=4)
     assert found.poses[-1] is own
+
+
+def test_an_arm_that_wraps_neither_jumps_nor_turns_over() -> None:
+    arms = []
+    for wrist in range(220, 300, 2):
+        own = (person := standing()).poses[0]
+        own[LEFT_ARM, :2], own[ELBOW, :2] = (wrist, 100), (wrist - 20, 100)
+        found = with_wrapped_arms(keyframe_of(person, standing(45, track=2))).detections[0]
+        arms.append(found.poses[0][[ELBOW, WRIST], 0])
+    assert np.diff(arms).min() > 8
+    assert abs(np.diff(arms, axis=0)).max() < 15

@@ -25,7 +25,7 @@ _FACING = 1.1  # least sum of `Head.ahead_x` of both, each towards the other
 _BACKWARDS = 0.6, 0.3  # least cosine of such a forearm, and least distance of its wrist behind the shoulder
 _SPAN = 2.3  # from a shoulder to its wrist, at most
 _SAME = 0.7  # distance up to which two wrists are the same
-_HAND, _FOLD = 0.7, 1.4  # the length of a hand, and the most by which an arm that wraps looks shorter
+_HAND, _FOLD = 0.7, 0.55  # the length of a hand, and the largest share by which an arm that wraps looks shorter
 # Between these, an arm comes to be around a partner: its cosine, and how far its wrist is beyond and below their neck.
 _AROUND = (0.4, 0.7), (-0.3, 0.0), (-0.9, -0.5)
 
@@ -106,7 +106,12 @@ def _wrapped(person: Detection, people: Sequence[Detection], grid: tuple[int, in
         seen, beyond = np.interp(keypoints[WRIST + side, 2], (FAINT, VISIBLE), (0, 1)), wrist - theirs[:ELBOW].mean()
         evidence = ahead * direction(wrist - elbow).real, ahead * beyond.real, beyond.imag
         around = np.prod([np.interp(*each, (0, 1)) for each in zip(evidence, _AROUND, strict=True)])
-        steps = -seen * around * _overshoot(keypoints, side, united(person, partner), grid) * np.r_[0.5, 1, 1, 1, 1]
+        if not seen * around:
+            continue
+        # Both bones look shorter by the same factor, so that neither turns over.
+        upper, lower = reach * abs(elbow - own[side]), reach * abs(wrist - elbow)
+        step = min(_overshoot(keypoints, side, united(person, partner), grid), _FOLD * (upper + lower))
+        steps = -seen * around * step * direction(wrist - elbow) * np.r_[upper / (upper + lower + 1e-6), 1, 1, 1, 1]
         keypoints[LIMBS[side], :2] += closeness * np.column_stack([steps.real, steps.imag])
     return corrected(person, keypoints, grid)
 
@@ -119,12 +124,12 @@ def _closeness(person: Detection, other: Detection) -> float:
     return float(np.interp(excess, (1, 1.2), (1, 0)))
 
 
-def _overshoot(keypoints: Float32Array, side: int, pair: Detection, grid: tuple[int, int]) -> complex:
-    """By how much a hand sticks out of a silhouette, along its forearm, as x + iy in cells."""
+def _overshoot(keypoints: Float32Array, side: int, pair: Detection, grid: tuple[int, int]) -> float:
+    """By how much a hand sticks out of a silhouette, along its forearm, in cells; at most by its arm."""
     elbow, wrist, knuckle = keypoints[np.add([ELBOW, WRIST, INDEX], side), :2] @ (1, 1j)
     tip = wrist + _HAND * (reach := reach_of(keypoints)) * direction(knuckle - wrist + 0.1 * (wrist - elbow))
-    for step in np.linspace(0, _FOLD * reach, 30) * direction(wrist - elbow):
+    for step in np.linspace(0, 2 * reach, 40) * direction(wrist - elbow):
         x, y = np.clip([round((tip - step).real), round((tip - step).imag)], 0, np.subtract(grid[::-1], 1)).tolist()
         if pair.silhouette_in((x - 1, y - 1, x + 2, y + 2)).any():
-            return complex(step)
-    return 0j  # the silhouette lacks the whole forearm
+            return float(abs(step))
+    return 2 * reach
