@@ -69,10 +69,12 @@ def _set_apart(figures: Sequence[Figure]) -> Iterator[Figure]:
         casters = (each.layers[0]._replace(opacity=each.sharpness) for each in nearer)
         body = shaded(body, casters, _APART * float(np.sqrt(person.shares.sum())), 0, _SHADOW)
         arms = list[Layer]()
-        for other in (each for each in figures[: index - 1] if _abreast(each, figure)):
-            arms += _arms_around(other, figure)
+        for other in figures[: index - 1]:
+            if not (share := _abreast(other, figure)):
+                continue
+            arms += _arms_around(other, figure, share)
             for front in other.layers[:2]:  # the far arm goes behind the body and the head of a partner
-                rest = [behind(each, front, each.hidden * _abreast(other, figure)) for each in rest]
+                rest = [behind(each, front, each.hidden * share) for each in rest]
         yield figure._replace(layers=[body, *arms, *rest])
 
 
@@ -87,11 +89,11 @@ def _abreast(farther: Figure, nearer: Figure) -> float:
     return float(share) * min(farther.sharpness, nearer.sharpness)
 
 
-def _arms_around(farther: Figure, nearer: Figure) -> Iterator[Layer]:
+def _arms_around(farther: Figure, nearer: Figure, abreast: float) -> Iterator[Layer]:
     """Yield what lies of somebody's arms on a neighbour. If two embrace, the near arm of each is in front of both."""
     for layer in (each for each in farther.layers if each.reaching):
         facing = np.interp(-np.sign(layer.reaching) * Head(*np.array(nearer.person.head)).ahead_x, _FACING, (0, 1))
-        if opacity := float(_abreast(farther, nearer) * facing * abs(layer.reaching)):
+        if opacity := float(abreast * facing * abs(layer.reaching)):
             yield within(layer, nearer.layers[0], opacity)
 
 
