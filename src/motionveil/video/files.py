@@ -5,6 +5,7 @@ All packages use these functions, so that a name means the same everywhere.
 
 from __future__ import annotations
 
+import errno
 import hashlib
 import logging
 import math
@@ -251,7 +252,7 @@ def open_container(location: Location) -> av.container.InputContainer:
             message = f"{name} cannot be opened ({reason}): check that a camera is connected and not in use"
         elif "://" in str(location.source):
             message = f"{name} cannot be reached ({reason}): check the address and the network"
-        elif isinstance(error, PermissionError):
+        elif isinstance(error, PermissionError) and error.errno == errno.EACCES:  # EPERM: FFmpeg refuses an unsafe list
             message = f"{name} cannot be read: check its permissions"
         elif isinstance(error, av.error.InvalidDataError):
             message = f"{name} is not a video, or it is damaged or truncated: check that it plays in other software"
