@@ -75,10 +75,11 @@ def test_other_shapes_are_no_slivers(box: Box, colour: Sequence[int]) -> None:
     assert not looked_at(Slivers(classifier, Tuning()), keyframe(0), box, colour).detections
 
 
-def test_what_shows_of_somebody_who_went_behind_a_door_stays_covered() -> None:
+@pytest.mark.parametrize("step", [1, 5], ids=["10 fps", "2 fps"])
+def test_what_shows_of_somebody_who_went_behind_a_door_stays_covered(step: int) -> None:
     slivers = Slivers(classifier, Tuning())
     assert len(looked_at(slivers, keyframe(0, person(90)), DOOR).detections) == 1
-    for index in range(1, 8):
+    for index in range(step, 8 * step, step):
         assert union(looked_at(slivers, keyframe(index), DOOR).detections, GRID)[slices(DOOR)].all()
 
 

@@ -26,6 +26,7 @@ from ..scene.scene import (
     grid_of,
     has_values,
     shared_cells,
+    silhouettes,
     slices,
     union,
     united,
@@ -366,7 +367,7 @@ def _with_unclaimed(
 ) -> list[Detection]:
     """Add what only DINOv2 sees with so many patches: to a person whom it touches, or as somebody of its own."""
     people, window = list(found), whole(opinion.grid)
-    free = ~union((replace(each, cells=each.silhouette.view(np.uint8)) for each in found), opinion.grid)
+    free = ~silhouettes(found, opinion.grid)
     # DINOv2's outlines are coarse, so that it always sees a rim around what the segmenter has drawn.
     rim = _RIM * (opinion.alone.size / patches) ** 0.5
     seen = free & (opinion.alone >= thresholds[1])

@@ -15,7 +15,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Mask, UInt8Array
 from ..networks.dinov2 import PersonMaps
-from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, union, whole
+from ..scene.scene import FRINGE, PERSON, Detection, Keyframe, cropped, silhouettes, union, whole
 from .keyframes import Frame
 from .opinion import PATCHES, Opinion
 from .tuning import INSTANT, Tuning
@@ -33,7 +33,7 @@ class Slivers:
     """The slivers of one video. Call it with each keyframe in turn, before tracking."""
 
     def __init__(self, classifier: Callable[[UInt8Array, int], PersonMaps], tuning: Tuning) -> None:
-        self._classifier, self._tuning, self._due = classifier, tuning, -np.inf
+        self._classifier, self._tuning, self._due, self._last = classifier, tuning, -np.inf, np.inf
         self._recent: list[tuple[float, Detection]] = []
 
     def __call__(self, keyframe: Keyframe, frame: Frame) -> Keyframe:
@@ -41,7 +41,8 @@ class Slivers:
         people = [each for each in keyframe.detections if each.label == PERSON]
         patch, begins = float(np.sqrt(keyframe.changed.size / _PATCHES)), keyframe.flows is None
         free = imaging.distance_transform(~union(people, keyframe.grid)) > _RIM * patch
-        recent = [(time, each) for time, each in self._recent if 0 < keyframe.time - time <= INSTANT / 2 and not begins]
+        since, self._last = np.inf if begins else min(self._last, keyframe.time - INSTANT / 2), keyframe.time
+        recent = [(time, each) for time, each in self._recent if time >= since]
         places = free & _likely_places((each for _, each in recent), keyframe.grid, patch)
         self._recent = recent + [(keyframe.time, each) for each in people if each.score >= self._tuning.convincing]
         if not (begins or keyframe.time >= self._due or (places & keyframe.changed).sum() > _LEAST * patch**2):
@@ -69,11 +70,7 @@ def _likely_places(before: Iterable[Detection], grid: tuple[int, int], patch: fl
     """The edge of the frame, and the silhouettes of those who were there a moment ago."""
     is_edge, width = np.ones(grid, bool), 1 + int(_RIM * patch)
     is_edge[width:-width, width:-width] = False
-    return is_edge | _silhouettes(before, grid)
-
-
-def _silhouettes(people: Iterable[Detection], grid: tuple[int, int]) -> Mask:
-    return union((replace(each, cells=each.silhouette.view(np.uint8)) for each in people), grid)
+    return is_edge | silhouettes(before, grid)
 
 
 def _thin_pieces(mask: Mask, places: Mask, patch: float) -> Iterator[Mask]:
@@ -92,7 +89,7 @@ def without_slivers(keyframe: Keyframe) -> Keyframe:
 def with_slivers_of(keyframe: Keyframe, original: Keyframe) -> Keyframe:
     """A refined keyframe with slivers as people who get no figure. They leave out those who may be kept visible."""
     people = [*keyframe.detections]
-    seen = _silhouettes((each for each in people if each.number and not each.is_assumed), keyframe.grid)
+    seen = silhouettes((each for each in people if each.number and not each.is_assumed), keyframe.grid)
     free = Detection(0, 0, (~seen).view(np.uint8), 0)
     for each in (each for each in original.detections if each.label == SLIVER):
         if rest := cropped(each.cells * free.within(each.box), each.box, each.score):

@@ -327,6 +327,11 @@ def union(detections: Iterable[Detection], grid: tuple[int, int]) -> Mask:
     return mask
 
 
+def silhouettes(detections: Iterable[Detection], grid: tuple[int, int]) -> Mask:
+    """Like `union`, but without their fringes."""
+    return union((replace(each, cells=each.silhouette.view(np.uint8)) for each in detections), grid)
+
+
 def united(first: Detection, other: Detection) -> Detection:
     """A detection with the cells of another added, and the higher score."""
     lefts, tops, rights, bottoms = zip(first.box, other.box, strict=True)
