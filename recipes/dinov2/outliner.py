@@ -74,10 +74,10 @@ class Outliner(nn.Module):
         fine = writer.node("Add", [fine, writer.node("Relu", [writer.convolution(fine, self.refine)])])
         return coarse, fine, shuffled(writer, fine, self.person, 2)
 
-    def start_from(self, path: Path) -> None:
-        """Take the weights of these layers from the graph of a head."""
+    def start_from(self, path: Path, *more: nn.Module) -> None:
+        """Take the weights of these layers from the graph of a head. more: the layers that follow them there."""
         inner = (block.get_submodule(name) for block in self.blocks for name in ("near", "mix", "key", "value"))
-        load_layers([self.reduce, *inner, self.enlarge, self.refine, self.person], path)
+        load_layers([self.reduce, *inner, self.enlarge, self.refine, self.person, *more], path)
 
 
 def shuffled(writer: GraphWriter, x: str, convolution: nn.Conv2d, factor: int) -> str:

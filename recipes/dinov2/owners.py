@@ -27,7 +27,7 @@ _LARGE = 130  # least root of the area of the largest box in a photograph, in pi
 _GRIDS = ((11, 20), (11, 20), (13, 17), (13, 17), (18, 12))  # rows and columns of patches
 Sizes = tuple[float, float]  # the range of the root of the area of somebody, in patches
 _USUAL, _NEAR = (3.5, 16.0), (7.0, 40.0)
-_HAND, _ARM = 6, 7
+ARMS = _HAND, _ARM = 6, 7
 
 
 def chosen_photos(photos: Sequence[Photo]) -> list[Photo]:
@@ -158,7 +158,7 @@ def close_up(
     """A window of (width, height) that shows somebody or their arm: its pixels, its owners, and who that is."""
     who = photo.labels if photo.who is None else photo.who
     known, extent = (who > 0) & (who < ANYBODY), np.array(who.shape[::-1])
-    arms = known & np.isin(photo.labels, (_HAND, _ARM))
+    arms = known & np.isin(photo.labels, ARMS)
     places = np.argwhere(arms if arms.any() and random.random() < 0.4 else known | ~known.any())
     row, column = places[random.integers(len(places))]
     least, length = (size / extent).max(), np.sqrt((who == who[row, column]).sum())

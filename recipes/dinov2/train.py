@@ -38,9 +38,10 @@ from ..encoder.data import IGNORE, PERSON, Photo, load_photos
 from .adverse import mixed_views
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
-from .coco import Annotated, annotated_photos
+from .coco import Annotated, annotated_photos, as_photo
 from .contours import contour_views
 from .contours_head import ContoursHead
+from .groups import group_views
 from .head import Head
 from .held import held_views
 from .held_head import HeldHead
@@ -63,6 +64,7 @@ _VIEWS = {
 _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "empty": 1}}  # beside those of `clutter`
 _BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 12_000, 12_000, 20_000
 _POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held things and for joints
+_GROUPS, _REPLAYED = 5500, 300  # the same for owners, and the photographs of its first round that it sees again
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -103,6 +105,7 @@ def train(
     items: Sequence[Sample],
     epochs: int,
     rate: float = 2e-3,
+    method: type[Muon | torch.optim.AdamW] = torch.optim.AdamW,
 ) -> None:
     """Train a head on cached views, in batches of one shape. rate: the highest learning rate."""
     random, batches = np.random.default_rng(0), []
@@ -112,9 +115,7 @@ def train(
         uniform = [group for group in groups if items[group[0]][1].shape == items[group[-1]][1].shape]
         batches += [uniform[index] for index in random.permutation(len(uniform))]
     head.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-    optimiser = (Muon if isinstance(head, JointsHead | HeldHead) else torch.optim.AdamW)(
-        head.parameters(), weight_decay=0.1
-    )
+    optimiser = method(head.parameters(), weight_decay=0.1)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, rate, total_steps=len(batches), pct_start=0.1)
     for batch in tqdm(batches, "training"):
         tokens, labels, angles = map(torch.stack, zip(*(items[index] for index in batch), strict=True))
@@ -159,14 +160,27 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
 
+def fine_tune_owners(coco: Sequence[Photo], outlined: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
+    """Go on training `OwnersHead`, with people who touch. coco: see `as_photo`. outlined: see `with_owners`."""
+    street, old = [each for each in outlined if each.domain == "street"], outlined[:_REPLAYED]
+    close_ups = chain(owners_views(old[: _REPLAYED // 2], empty), things_views(old, empty[::6]))
+    views = chain(group_views([*coco, *street], range(_GROUPS)), close_ups)
+    groups = [*cache_views(views, OWNERS_TOKENS, cache / "groups")]
+    torch.manual_seed(0)
+    owners = OwnersHead(len(OWNERS_TOKENS))
+    owners.start_from(OWNERS_PATH, owners.embedding)
+    train(owners, groups, 5, 2e-3, Muon)
+    onnx.save(owners.graph(OWNERS_TOKENS), OWNERS_PATH)
+
+
 def train_held(photos: Sequence[Photo], annotated: Sequence[Annotated], cache: Path) -> None:
     """Write `HeldHead`."""
     views = held_views(photos, annotated, range(_HELD), cache / "things")
     samples = [*cache_views(views, PEOPLE_TOKENS, cache / "held")]
     torch.manual_seed(0)
-    train(head := HeldHead(len(PEOPLE_TOKENS)), samples, 3, 3e-3)
+    train(head := HeldHead(len(PEOPLE_TOKENS)), samples, 3, 3e-3, Muon)
     views = held_views(photos, annotated, range(_HELD, _HELD + _POOR), cache / "things", is_poor=True)
-    train(head, [*samples, *cache_views(views, PEOPLE_TOKENS, cache / "poor")], 2)
+    train(head, [*samples, *cache_views(views, PEOPLE_TOKENS, cache / "poor")], 2, method=Muon)
     onnx.save(head.graph(PEOPLE_TOKENS), HELD_PATH)
 
 
@@ -190,11 +204,11 @@ def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], annotated: Seq
     bodies = [body for photo in tqdm(chosen, "poses") for body in bodies_in(photo, teacher)]
     samples = [*cache_views(joint_views(bodies, empty, range(_JOINTS)), PEOPLE_TOKENS, cache / "joints")]
     torch.manual_seed(0)
-    train(head := JointsHead(len(PEOPLE_TOKENS)), samples, 5)
+    train(head := JointsHead(len(PEOPLE_TOKENS)), samples, 5, method=Muon)
     # It has learnt the faults of the pose network. But only that has toes, and only puppets are acrobats.
     people = [body for photo in annotated for body in annotated_bodies(photo)]
     views = joint_views(bodies, empty, range(_JOINTS, _JOINTS + _ANNOTATED), people)
-    train(head, [*samples[::4], *cache_views(views, PEOPLE_TOKENS, cache / "annotated")], 3, 1.2e-3)
+    train(head, [*samples[::4], *cache_views(views, PEOPLE_TOKENS, cache / "annotated")], 3, 1.2e-3, Muon)
     onnx.save(head.graph(PEOPLE_TOKENS), JOINTS_PATH)
 
 
@@ -203,7 +217,7 @@ def main() -> None:
     parser.add_argument(
         "--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, coco/, persons.json"
     )
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 50 GB")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 55 GB")
     parser.add_argument(
         "--only",
         choices=("people", "owners", "clutter", "held", "contours", "joints", "probes"),
@@ -242,6 +256,8 @@ def main() -> None:
         train_clutter(corrected, empty, close_ups, arguments.out)
     if arguments.only is None:
         train_contours(photos, empty, arguments.out)
+    if arguments.only != "clutter":
+        fine_tune_owners([*map(as_photo, annotated())], outlined, empty, arguments.out)
 
 
 if __name__ == "__main__":

@@ -16,11 +16,14 @@ pytest.importorskip("onnx")
 
 from recipes.dinov2.adverse import mixed_views  # noqa: E402
 from recipes.dinov2.clutter_head import ClutterHead  # noqa: E402
-from recipes.dinov2.coco import FIRST_THING, Annotated, outlined  # noqa: E402
+from recipes.dinov2.coco import FIRST_THING, Annotated, as_photo, outlined  # noqa: E402
+from recipes.dinov2.groups import group_views  # noqa: E402
 from recipes.dinov2.head import Head  # noqa: E402
 from recipes.dinov2.held import THING  # noqa: E402
 from recipes.dinov2.held_head import HeldHead  # noqa: E402
 from recipes.dinov2.joints.teacher import HIDDEN, SEEN, UNKNOWN, annotated_bodies  # noqa: E402
+from recipes.dinov2.muon import Muon  # noqa: E402
+from recipes.dinov2.owners import ANYBODY  # noqa: E402
 from recipes.dinov2.owners_head import OwnersHead  # noqa: E402
 from recipes.dinov2.probes import Place, fitted, view_of  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
@@ -49,7 +52,7 @@ def test_the_head_for_held_things_tells_them_from_people(tmp_path: Path) -> None
     labels = (torch.arange(24) // 8 * THING // 2).repeat(16, 1).byte()
     colours = torch.randint(255, (16, 24, 3), dtype=torch.uint8)
     sample = tokens, torch.dstack([colours, labels]), torch.tensor(0.0)
-    train(head := HeldHead(1), [sample] * 4, 120, 0.008)
+    train(head := HeldHead(1), [sample] * 4, 120, 0.008, Muon)
     source = FileSource(tmp_path / "head.onnx", dynamic=True, data=head.graph(["tokens"]).SerializeToString())
     (logits,) = load_network(source)(tokens[None].numpy(), (colours[None] / 255).numpy())
     assert np.array_equal(logits[0].argmax(2), labels * 2 // THING)
@@ -65,6 +68,37 @@ def test_a_thing_is_outlined_in_front_of_its_owner_and_tiny_people_are_ignored(m
     *people, thing = (Annotation(each, np.zeros((17, 3), np.float32), [], False) for each in boxes)
     who = outlined(image, people, [thing], lambda: None)
     assert [who[5, 5], *who[140, [99, 100, 149, 150]]] == [IGNORE, 0, 1, FIRST_THING, 0]
+
+
+def white_person(nose: tuple[int, int]) -> Annotated:
+    who, joints = np.zeros((400, 400), np.uint8), np.zeros((17, 3), np.float32)
+    who[100:260, 120:170], who[110:120, 170:180], joints[0] = 1, FIRST_THING, (*nose, 2)
+    return Annotated(
+        "", np.dstack([(who == 1) * np.uint8(255)] * 3), [Annotation((120, 60, 180, 260), joints, [], False)], who
+    )
+
+
+@pytest.mark.parametrize(("nose", "expected"), [((140, 110), [1, 0, 0, 0]), ((140, 70), [ANYBODY, IGNORE, 0, 0])])
+def test_a_mask_that_misses_the_joints_teaches_neither_owner_nor_outline(
+    nose: tuple[int, int], expected: list[int]
+) -> None:
+    who = np.array(as_photo(white_person(nose)).who)
+    assert [who[200, 140], who[70, 140], who[115, 175], who[5, 5]] == expected
+
+
+def test_a_pasted_neighbour_has_a_label_of_their_own_that_fits_the_picture() -> None:
+    views = [*group_views([as_photo(white_person((140, 110)))], range(12), pasted=1)]
+    assert sum({1, ANYBODY - 1} <= {*each.labels.ravel()} for each in views) >= 10
+    for image, labels, _ in views:
+        grey = cv2.resize(image, labels.shape[::-1], interpolation=cv2.INTER_AREA).mean(2)
+        assert abs(np.corrcoef(grey[labels != IGNORE], labels[labels != IGNORE] > 0)[0, 1]) > 0.9
+
+
+def test_fine_tuning_starts_with_all_outputs_of_a_head(tmp_path: Path) -> None:
+    first, second, tokens = OwnersHead(1).eval(), OwnersHead(1).eval(), torch.randn(1, 384, 3, 3)
+    (tmp_path / "head.onnx").write_bytes(first.graph(["tokens"]).SerializeToString())
+    second.start_from(tmp_path / "head.onnx", second.embedding)
+    assert all(torch.allclose(*pair, atol=0.01) for pair in zip(first(tokens), second(tokens), strict=True))
 
 
 def test_annotated_joints_lack_occluded_arms_and_leave_toes_open() -> None:

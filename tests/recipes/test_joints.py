@@ -16,6 +16,7 @@ pytest.importorskip("onnx")
 from recipes.dinov2.joints.head import JointsHead  # noqa: E402
 from recipes.dinov2.joints.teacher import SEEN  # noqa: E402
 from recipes.dinov2.joints.views import GUIDE, targets_of  # noqa: E402
+from recipes.dinov2.muon import Muon  # noqa: E402
 from recipes.dinov2.train import train  # noqa: E402
 
 
@@ -27,7 +28,7 @@ def test_a_learnt_pose_is_parsed_from_the_written_graph(tmp_path: Path) -> None:
     labels = np.rint(254 * np.dstack([guide := np.random.default_rng(0).random((44, 44, GUIDE), np.float32), targets]))
     torch.manual_seed(0)
     tokens = torch.nn.functional.layer_norm(torch.randn(11, 11, 384), (384,))
-    train(head := JointsHead(1), [(tokens, torch.tensor(labels).byte(), torch.tensor(0.0))], 80, 2e-2)
+    train(head := JointsHead(1), [(tokens, torch.tensor(labels).byte(), torch.tensor(0.0))], 80, 2e-2, Muon)
     source = FileSource(tmp_path / "head.onnx", dynamic=True, data=head.graph(["tokens"]).SerializeToString())
     values = load_network(source)(tokens[None].numpy(), guide[None])[0][0].copy()
     values[..., :8] = 1 / (1 + np.exp(-values[..., :8]))
