@@ -25,15 +25,15 @@ from motionveil.scene.scene import FRINGE, Box, Detection, grid_of, slices, whol
 from .test_close_ups import HAIR, TORSO
 
 GRID = 200, 200
-HAND = 1 + BODY_PARTS.index("hand")
+HAND, LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
 
 
-def look_of(distance: float = 2.0, *, heads: int = 2, gap: slice = np.s_[:0]) -> Look:
-    """Two halves of a shape, with embeddings at this distance, and heads on so many. gap: columns with nobody."""
+def look_of(distance: float = 2.0, *, heads: int = 2, gap: slice = np.s_[:0], legs: int = 0) -> Look:
+    """Two halves of a shape, with embeddings at this distance, and heads and legs on so many. gap: empty columns."""
     logits, embeddings = np.full(GRID, -6, np.float32), np.zeros((*GRID, 16), np.float32)
     logits[40:160, 60:140], embeddings[:, 100:, 0] = 6, distance
     logits[:, gap], parts = -6, np.full(GRID, TORSO)
-    parts[:60, : 60 + 40 * heads] = HAIR
+    parts[:60, : 60 + 40 * heads], parts[110:, : 60 + 40 * legs] = HAIR, LEG
 
     def look(window: Box, patches: int) -> tuple[Opinion, OwnerMaps]:
         own, names = logits[slices(window)], np.eye(len(BODY_PARTS), dtype=np.float32)[parts[slices(window)] - 1]
@@ -63,9 +63,28 @@ def test_two_who_were_taken_for_one_are_divided() -> None:
     assert halves(after(look_of(), shape(right=135))) == [[TORSO, FRINGE], [0, TORSO]]
 
 
-@pytest.mark.parametrize("look", [look_of(0.9), look_of(heads=1), look_of(heads=0)])
+@pytest.mark.parametrize("look", [look_of(0.9), look_of(heads=1), look_of(heads=0), look_of(heads=1, legs=1)])
 def test_nobody_is_made_up_from_a_part_that_is_similar_or_has_no_head(look: Look) -> None:
     assert halves(after(look, shape())) == [[TORSO, TORSO]]
+
+
+@pytest.mark.parametrize("is_glimpse", [False, True])
+def test_a_second_body_is_somebody_even_if_its_head_is_hidden(is_glimpse: bool) -> None:
+    people = after(look_of(0.9, heads=1, legs=2), replace(shape(right=135), is_glimpse=is_glimpse))
+    assert halves(people) == [[TORSO, FRINGE], [0, TORSO]]
+    assert people[1].is_glimpse == is_glimpse
+
+
+def test_a_headless_shape_that_is_mostly_beside_a_detection_is_nobody() -> None:
+    assert len(after(look_of(heads=1, legs=2), shape(right=114))) == 1
+
+
+def test_a_bulky_body_gets_a_look_but_changes_only_if_it_is_two() -> None:
+    cells = np.pad(shape().cells, ((0, 40), (0, 0)), constant_values=FRINGE)
+    cells[70:120] = LEG
+    close_up = replace(shape(), cells=cells)
+    assert len(after(look_of(heads=1, legs=2), close_up)) == 2
+    assert after(look_of(0, legs=2, gap=np.s_[130:]), close_up) == [close_up]
 
 
 def test_cells_go_to_their_owner() -> None:
@@ -136,3 +155,12 @@ def test_people_who_overlap_get_a_silhouette_each(data_dir: Path, clip: str, ind
     ]
     for truth in sorted(truths, key=np.count_nonzero)[-5:]:
         assert max((truth & each).sum() / (truth | each).sum() for each in masks) > 0.6
+
+
+@pytest.mark.data
+@pytest.mark.parametrize(("clip", "index"), [("19_14_1", 73), ("40_7_1", 72), ("2_1_1", 90)])
+def test_two_who_hug_get_a_silhouette_each(data_dir: Path, clip: str, index: int) -> None:
+    frame = frames_at(next((data_dir / "ut_interaction").rglob(f"{clip}.avi")), [index])[index]
+    people = Analyser(PeopleFinder(), LandmarkEstimator()).detect(frame)
+    *_, smaller, larger = 0, *sorted(each.silhouette.sum() for each in people if not each.is_glimpse)
+    assert smaller > 0.4 * larger

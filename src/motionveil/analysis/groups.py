@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
+import cv2
 import numpy as np
 
 from .. import imaging
@@ -17,7 +18,7 @@ from ..scene.motion import grown
 from ..scene.scene import FRINGE, Box, Detection, area, cropped, has_values, intersection, shared_cells, slices, united
 from .close_ups import has_sure_joints, is_close_up
 from .instances import DETAILS, View, shared_out
-from .landmarks import Finder
+from .landmarks import Finder, shows_legs
 from .merging import with_landmarks_in
 from .opinion import Opinion
 from .plausibility import has_face, share_beyond_bones
@@ -28,6 +29,7 @@ _PIXELS = 20  # least root of the area of somebody who gets a look
 _SCORE = 0.3  # their least score: so close, DINOv2 takes almost anything for a person
 _ROOM = 0.3  # around a group, relative to that root
 _STRAY = 0.06  # share of a silhouette beyond its bones from which it may show somebody else
+_BULK = 0.25  # area of a silhouette over its squared length; about 0.19 for one who stands, and 0.3 for two who hug
 _SAME = 0.8  # IoU of two silhouettes below which the pose network tries again
 Look = Callable[[Box, int], tuple[Opinion, OwnerMaps]]  # what DINOv2 sees in a window, with so many patches
 
@@ -36,13 +38,20 @@ def regrouped(found: Sequence[Detection], look: Look, finder: Finder) -> list[De
     """The people in a frame, with the outlines and owners of a close look where these are in doubt."""
     people, spent = [*found], 0
     waiting = [index for index, each in enumerate(found) if not is_close_up(each, finder.grid)]
-    for index in sorted(waiting, key=lambda index: -_size(found[index])):
-        if index in waiting and spent < _BUDGET and _is_in_doubt(found[index], found, finder.scale):
+    clear = [
+        index for index, each in enumerate(found) if _size(each) * finder.scale >= _PIXELS and each.score >= _SCORE
+    ]
+    in_doubt = {index for index in clear if index in waiting and _is_in_doubt(found[index], found)}
+    due = in_doubt | {index for index in clear if _may_be_two(found[index])}
+    for index in sorted(due, key=lambda index: (index not in in_doubt, -_size(found[index]))):
+        if index in due and spent < _BUDGET:
             window, patch = _window(people[index], [people[each] for each in waiting], finder.grid)
-            members = [each for each in waiting if each == index or _is_judged(people[each], window, patch)]
+            members = {index, *(each for each in waiting if _is_judged(people[each], window, patch))}
             spent += (patches := max(4, round(area(window) / patch**2)))
-            people = _redrawn(people, members, View(window, patch, *look(window, patches)), finder)
-            waiting = [each for each in waiting if each not in members]
+            redrawn = _redrawn(people, members, View(window, patch, *look(window, patches)), finder)
+            # If it is one person after all, the outline that they have is finer.
+            if index in in_doubt or any(not each.is_glimpse for each in redrawn[len(people) :]):
+                people, waiting, due = redrawn, [each for each in waiting if each not in members], due - members
     return people
 
 
@@ -50,12 +59,16 @@ def _size(person: Detection) -> float:
     return float(np.sqrt(np.count_nonzero(person.silhouette)))
 
 
-def _is_in_doubt(person: Detection, people: Sequence[Detection], scale: float) -> bool:
-    """Whether somebody is clear enough for a look, unless they are alone and their joints explain all of them."""
-    if _size(person) * scale < _PIXELS or person.score < _SCORE:
-        return False
+def _is_in_doubt(person: Detection, people: Sequence[Detection]) -> bool:
+    """False if somebody is alone, and their joints explain all of them."""
     touches = any(each is not person and each.silhouette.any() and shared_cells(each, person) for each in people)
     return touches or not has_sure_joints(person) or share_beyond_bones(person, range(1, FRINGE)) > _STRAY
+
+
+def _may_be_two(person: Detection) -> bool:
+    """Whether a body is bulky. The pose network can explain a couple as one person, with a leg of each."""
+    length = max(cv2.boundingRect(person.silhouette.view(np.uint8))[2:])
+    return shows_legs(person) and _size(person) ** 2 > _BULK * length**2
 
 
 def _window(person: Detection, people: Sequence[Detection], grid: tuple[int, int]) -> tuple[Box, float]:
@@ -101,7 +114,8 @@ def _reshaped(
             continue
         if key >= len(near):  # somebody whom the segmenter has merged with another
             sources[len(changed)] = donor
-            changed.append(replace(new, is_glimpse=not view.has_head(mask)))
+            is_evident = view.has_head(mask) or (view.has_body(mask) and not donor.is_glimpse)
+            changed.append(replace(new, is_glimpse=not is_evident))
         elif indices[key] in members:
             sources[indices[key]], changed[indices[key]] = near[key], _with_silhouette(near[key], new, view.window)
         else:  # a neighbour who is too small or cut off to be judged, and only gains

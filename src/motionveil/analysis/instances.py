@@ -23,8 +23,10 @@ _MODE, _APART, _MIXED = 0.55, 0.8, 0.45  # distances of embeddings: within a mod
 _OTHER = 0.95  # the same, of somebody new from the person in whose silhouette they are
 _DENSE = 10  # least number of embeddings in a mode
 _HEAD, _BODY = 2.0, 8.0  # least areas of a head, and of somebody new, in patches
+_UNEQUAL = 2.5  # ratio of the areas of two bodies from which one may be a stray leg, or a thing
 _IOU = 0.1  # least overlap of an instance with the detection that it replaces
 _SEEN = 0.65  # least share of a silhouette in which DINOv2 must see somebody to redraw it
+_HALF, _LEG = 0.2, 1 + BODY_PARTS.index("leg")  # least share of the legs in a whole body, and of the rest
 DETAILS = (*HEAD, 1 + BODY_PARTS.index("hand"))
 """The parts that never leave all silhouettes. They must stay covered if only these are hidden."""
 
@@ -48,6 +50,11 @@ class View(NamedTuple):
     def has_head(self, mask: Mask) -> bool:
         """Whether there is a head in a mask (h, w)."""
         return bool((mask & has_values(self.opinion.parts, HEAD)).sum() > _HEAD * self.patch**2)
+
+    def has_body(self, mask: Mask) -> bool:
+        """Whether there are legs and an upper body in a mask (h, w). In a hug, its head may be hidden."""
+        legs = (mask & (self.opinion.parts == _LEG)).sum()
+        return bool(min(legs, mask.sum() - legs) > max(_HALF * mask.sum(), _BODY / 2 * self.patch**2))
 
 
 def shared_out(people: Sequence[Detection], members: Collection[int], view: View) -> dict[int, Mask]:
@@ -89,7 +96,8 @@ def _matched(
         if (host := int(np.argmax([(instances[row] & each).sum() for each in old]))) in rows:
             new = attached(instances[row], old[host])
             is_other = np.linalg.norm(modes[row] - modes[rows[host]]) > _OTHER and new.sum() > _BODY * view.patch**2
-            if is_other and host in members and _is_second(new, masks[host], people[host], view):
+            is_other = is_other and _is_second(new, masks[host], people[host], view)
+            if host in members and (is_other or _are_couple(new & old[host], masks[host], view)):
                 masks[len(old) + row] = new
             else:
                 masks[host] = masks[host] | (new & old[host])
@@ -100,6 +108,11 @@ def _is_second(new: Mask, rest: Mask, host: Detection, view: View) -> bool:
     """Whether a piece of a silhouette is somebody else: it has a second head, or is far from the bones of its host."""
     piece = replace(host, left=view.window[0], top=view.window[1], cells=new.view(np.uint8))
     return view.has_head(rest) and (view.has_head(new) or (host.has_joints and share_beyond_bones(piece, [1]) > 0.5))
+
+
+def _are_couple(one: Mask, two: Mask, view: View) -> bool:
+    """Whether two pieces of a silhouette are whole bodies of similar size. Both heads may be too small to see."""
+    return view.has_body(one) and view.has_body(two) and bool(1 / _UNEQUAL < one.sum() / two.sum() < _UNEQUAL)
 
 
 def modes_of(owners: OwnerMaps) -> list[Float32Array]:
