@@ -148,6 +148,14 @@ def test_pieces_are_joined_if_they_look_alike_where_they_meet(pause: int, hues: 
     assert len({each.number for each in resolve(summaries, Tuning()).values()}) == count
 
 
+@pytest.mark.parametrize(("pause", "count"), [(0, 2), (9, 1)])
+def test_a_lookalike_is_somebody_else_unless_there_was_time_to_walk_there(pause: int, count: int) -> None:
+    first, summaries = replace(person(40, 0), track=1), dict[int, Summary]()
+    second = replace(first, track=2).shifted(0.9 * len(first.cells), 0)
+    list(summarise(tracked([*[(first,)] * 5, *[()] * pause, *[(second,)] * 5], Tuning()), summaries, Tuning()))
+    assert len({each.number for each in resolve(summaries, Tuning()).values()}) == count
+
+
 def test_an_indistinct_part_of_somebody_does_not_end_the_cover_of_the_rest() -> None:
     part, summaries = replace(person(40, 0), cells=np.ones((40, 30), np.uint8), score=INDISTINCT), dict[int, Summary]()
     keyframes = [*summarise(tracked([(person(40, 0),), (part,), (part,)], Tuning()), summaries, Tuning())]

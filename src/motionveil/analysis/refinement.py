@@ -179,17 +179,26 @@ def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
         return False
     if piece.start <= track.end and not (track.has_landmarks and all(_takes_over(each, track) for each in piece.runs)):
         return False
-    last, first = track.runs[_runs_before(piece.start, track.runs) - 1][1].box, piece.runs[0][0].box
+    before = track.runs[_runs_before(piece.start, track.runs) - 1][1]
+    last, first = before.box, piece.runs[0][0].box
     if not any(are_at_one_depth(*map(length_of, each)) for each in ((last, first), (track.best.box, piece.best.box))):
         return False
-    height = max(last[3] - last[1], first[3] - first[1])
-    is_near = np.hypot(*(centre_of(last) - centre_of(first))) <= tuning.join_distance * height
     # The light changes along a track, and so does what is seen of somebody. Within an instant, neither does.
     is_seamless = 0 < piece.start - track.end <= INSTANT and _share(last, first) >= 0.5
     likeness, at_seam = similarity(track.colours, piece.colours), similarity(track.last_colours, piece.first_colours)
     if is_seamless and likeness >= _RELIT and at_seam >= tuning.same_colours:
         return True
-    return bool(is_near) and likeness >= tuning.same_colours
+    return _is_reachable(last, first, piece.start - before.time, tuning) and likeness >= tuning.same_colours
+
+
+def _is_reachable(last: Box, first: Box, seconds: float, tuning: Tuning) -> bool:
+    """Whether somebody can get from one box to another in this time. Dark coats are too common to tell by colour."""
+    distance, heights = (
+        float(np.hypot(*(centre_of(last) - centre_of(first)))),
+        [each[3] - each[1] for each in (last, first)],
+    )
+    has_time = intersection(last, first) is not None or distance <= tuning.join_speed * min(heights) * seconds
+    return has_time and distance <= tuning.join_distance * max(heights)
 
 
 def _takes_over(run: Run, track: Summary) -> bool:
