@@ -13,6 +13,7 @@ from scripts.fidelity import frames_at
 
 from motionveil._core.types import UInt8Array
 from motionveil.analysis.analyser import Analyser
+from motionveil.analysis.instances import modes_of
 from motionveil.analysis.landmarks import Finder, with_landmarks
 from motionveil.analysis.people import PeopleFinder
 from motionveil.networks.landmarks import LandmarkEstimator
@@ -70,8 +71,10 @@ def test_a_hand_that_the_segmenter_loses_gets_a_second_look(finder: PeopleFinder
 
 def test_a_father_is_told_from_the_child_in_his_arms(finder: PeopleFinder, data_dir: Path) -> None:
     maps = finder.owners(frames_at(data_dir / "judge/clips/pexels_family.mp4", [104])[104])[1]
-    face, chest, child = cv2.resize(maps.embeddings, (10, 10))[[3, 7, 7], [6, 8, 2]]
-    assert np.linalg.norm(face - chest) < 1 < np.linalg.norm(chest - child)
+    points, modes = cv2.resize(maps.embeddings, (10, 10))[[3, 7, 7], [6, 8, 2]], np.array(modes_of(maps))
+    face, chest, child = np.linalg.norm(points[:, None] - modes, axis=2).argmin(1)
+    assert len(modes) == 2
+    assert face == chest != child
     assert maps.logits[0, 0] < 0 < maps.logits[-8, -8]
 
 

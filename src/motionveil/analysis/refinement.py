@@ -192,13 +192,11 @@ def _continues(track: Summary, piece: Summary, tuning: Tuning) -> bool:
 
 
 def _is_reachable(last: Box, first: Box, seconds: float, tuning: Tuning) -> bool:
-    """Whether somebody can get from one box to another in this time. Dark coats are too common to tell by colour."""
-    distance, heights = (
-        float(np.hypot(*(centre_of(last) - centre_of(first)))),
-        [each[3] - each[1] for each in (last, first)],
-    )
+    """Whether two boxes are within a height, and a walk of this time. Dark coats are too common to tell by colour."""
+    distance = float(np.hypot(*(centre_of(last) - centre_of(first))))
+    heights = [each[3] - each[1] for each in (last, first)]
     has_time = intersection(last, first) is not None or distance <= tuning.join_speed * min(heights) * seconds
-    return has_time and distance <= tuning.join_distance * max(heights)
+    return has_time and distance <= max(heights)
 
 
 def _takes_over(run: Run, track: Summary) -> bool:

@@ -37,8 +37,7 @@ class Tuning:
     convincing: float = 0.5  # best score from which a track is a person
     lasting_seconds: float = 0.5  # for which joints and heads must be borne out, to be drawn
     join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
-    join_distance: float = 1.0  # between them, in their heights
-    join_speed: float = 1.5  # the same per second, unless they overlap; a walker has about 0.8
+    join_speed: float = 1.5  # heights per second between such pieces, unless they overlap; a walker has about 0.8
     same_colours: float = 0.85  # similarity of two pieces of one track
     rival_colours: float = 0.9  # similarity of people from which `other_colours` would not reveal an exchange
     similar_colours: float = 0.7  # similarity of people at different times who may be the same
