@@ -21,7 +21,7 @@ from motionveil.analysis.votes.voters import Voter
 from motionveil.networks.landmarks import Pose, Square
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, KEYPOINTS, KNEE, LIMBS, VISIBLE, WRIST, mirrored
-from motionveil.scene.scene import HEAD, Detection, Keyframe, cropped, whole
+from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, whole
 
 GRID = 360, 360
 ARM, TORSO, LEG = (1 + BODY_PARTS.index(name) for name in ("arm", "torso", "leg"))
@@ -179,3 +179,21 @@ def test_a_vote_moves_a_faint_arm_but_not_away_from_its_shoulder(shift: int, mov
     voter = Voter({0: body(LEFT_ARM)}, maps, np.ones(2, np.float32))
     person = with_calm_limbs(body(LEFT_ARM, confidence=0.1), [voter], GRID)
     assert (person.poses[0] - true_joints())[WRIST, 0] == pytest.approx(moved, abs=1)
+
+
+def test_a_leg_in_the_fringe_outvotes_one_that_is_put_on_the_other() -> None:
+    lost, keypoints = body(LEFT_LEG), true_joints()
+    shin = lost.cells[200 - lost.top :, 180 - lost.left :]
+    shin[shin > 0], keypoints[LEFT_LEG] = FRINGE, keypoints[LIMBS[3]]
+    voter = Voter({0: body(LEFT_LEG)}, np.zeros((*GRID, 4), np.float32), np.ones(2, np.float32))
+    person = with_calm_limbs(replace(lost, keypoints=keypoints), [voter], GRID)
+    assert np.allclose(person.poses[0][ANKLE], true_joints()[ANKLE], atol=1)
+
+
+@pytest.mark.parametrize("has_shin", [True, False])
+def test_a_short_leg_stays_if_its_shin_sticks_out(has_shin: bool) -> None:
+    keypoints, cells = true_joints(), body(LEFT_LEG).within(whole(GRID))
+    keypoints[LEFT_LEG, :2], keypoints[LIMBS[3][1:], 1] = [(210, 188), *[(250, 200)] * 3], 330
+    cells[180:, 180:] = 0
+    cells[182:208, 200:256] = LEG * has_shin
+    assert (checked(Detection(0, 0, cells, 0.9, keypoints=keypoints))[ANKLE, 0] == 250) == has_shin

@@ -114,6 +114,9 @@ def _without_stunted_leg(person: Detection, grid: tuple[int, int]) -> Detection:
     short, long = sorted(_LEGS, key=lambda each: _length(keypoints, each))
     if keypoints[long[2], 2] < VISIBLE or _length(keypoints, short) >= _STUNTED * _length(keypoints, long):
         return person
+    is_on = _values_at(_along(keypoints[short[1:]], grid), _unexplained(person, keypoints, short), person)
+    if is_on.sum() >= _ON_LEG * _SAMPLES and _length(keypoints, short[1:]) >= _SHIN:  # its thigh points at the camera
+        return person
     keypoints[short[1] : BODY.stop : 2] = keypoints[long[1] : BODY.stop : 2]
     return corrected(person, keypoints, grid)
 

@@ -31,6 +31,8 @@ from .voters import Voter
 # A vote loses a factor of e for each of these, in upper arms. So a fast limb has only its own vote.
 _TRAVEL, _MISFIT = 0.15, 0.1  # by which flow moves it; and of its `_misfits`
 _AGREEING = 0.3  # upper arms between votes for the same place
+_DOUBLED = 1.5  # factors of e that a vote loses if it puts one leg on the other
+_IN_FRINGE = 0.1  # largest misfit within the fringe, where a leg may well be
 _SUPPORT = 0.3, 0.42  # shares of all votes between which a forearm comes to be drawn
 _LONGEST = 1.25  # upper arm in a vote, relative to the usual one. The pose that is voted on may be crumpled
 _WIDTH = 0.36  # of a limb, in upper arms
@@ -42,11 +44,14 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
     keypoints, reach = own.copy(), reach_of(own)
     votes = np.stack([np.column_stack([own[BODY, :3], np.zeros(BODY.stop)]), *_votes(person, voters)])
     distances = imaging.distance_transform(~(person.silhouette | (person.cells > UNSEEN))).clip(max=9_999)
+    distances = np.minimum(distances, imaging.distance_transform(person.cells == 0) + _IN_FRINGE * reach)
     others = filter(None, (each.people.get(person.track) for each in voters))
     longest = _LONGEST * max(reach, np.median([reach_of(each.poses[0]) for each in others if each.has_joints] or 0))
     for joints in (TRUNK, *LIMBS):
         points, seen, logs = votes[:, joints, :2], votes[:, joints[:2], 2], votes[:, joints[:2], 3].mean(1)
         logs = logs - (_misfits(points, joints[0], person, distances) / (_MISFIT * reach)).clip(max=3)
+        if joints[0] >= KNEE:
+            logs -= _DOUBLED * _on_other_leg(votes, joints[0], reach)
         if joints[0] in (ELBOW, ELBOW + 1):  # flow can leave an arm on the background, far from its shoulder
             logs[np.hypot(*(points[:, 0] - own[joints[0] - 2, :2]).T) > longest] = -np.inf
         apart = np.linalg.norm(points[:, None, :2] - points[:, :2], axis=3).mean(2) / (_AGREEING * reach)
@@ -65,6 +70,18 @@ def with_calm_limbs(person: Detection, voters: Sequence[Voter], grid: tuple[int,
             cv2.polylines(former, [np.rint(own[line, :2]).astype(np.int32)], False, FRINGE, int(_WIDTH * reach) + 3)
     person, fringe = replace(person, keypoints=keypoints), cropped(former, whole(grid), 0)
     return person if fringe is None else united(person.discarding(own), fringe)
+
+
+def _on_other_leg(votes: Float32Array, knee: int, reach: float) -> Float32Array:
+    """From 0 to 1, how closely a shin lies along the other leg in each of the votes (n, 22, 4).
+
+    The pose network puts a leg there if it cannot find it, and there it always fits the silhouette.
+    """
+    points = votes[..., :2] @ (1, 1j)
+    other = points[:, np.array([knee - 2, knee, knee + 2]) ^ 1]
+    along = np.hstack([*np.linspace(other[:, :2], other[:, 1:], 8)])
+    apart = abs(points[:, [knee, knee + 2], None] - along[:, None]).min(2).mean(1) / (_WIDTH * reach)
+    return np.asarray(np.exp(-(apart**2)), np.float32)
 
 
 def _votes(person: Detection, voters: Sequence[Voter]) -> Iterator[Float32Array]:
