@@ -100,11 +100,6 @@ def test_a_torso_may_go_on_below_hips_that_are_a_guess() -> None:
     assert all(each.has_joints for each in decided([replace(walker(), keypoints=keypoints) for _ in range(20)]))
 
 
-def test_a_hand_that_is_found_for_an_instant_is_only_covered() -> None:
-    people = decided([person(group=HANDS[0] if index == 5 or index > 20 else None) for index in range(31)])
-    assert [people[index].hands[0][0, 2] for index in (5, 25)] == [FAINT, 1]
-
-
 def test_nobody_turns_over_for_an_instant() -> None:
     people = [replace(walker(), cells=np.full((140, 60), TORSO + 1, np.uint8)) for _ in range(11)]
     assert people[5].keypoints is not None
@@ -225,12 +220,6 @@ def test_a_head_stays_if_the_mask_lacks_it_only_for_an_instant(length: int, stay
 def test_a_face_does_not_vanish_for_a_moment() -> None:
     people = calmed([standing(eyes=1 if each == "f" else -1) for each in "fff...fff....."])
     assert "".join(".f"[int(np.array(each.head)[-2] >= 0)] for each in people) == "fffffffff....."
-
-
-@pytest.mark.parametrize(("part", "confidence"), [(LEG, FAINT), (TORSO, 1)])
-def test_a_hand_beside_a_pair_of_legs_is_covered_but_not_drawn(part: int, confidence: float) -> None:
-    (hand,) = decided([person(part, HANDS[0], 15) for _ in range(11)])[5].hands
-    assert hand[0, 2] == pytest.approx(confidence)
 
 
 @pytest.mark.parametrize(("left", "has_eyes"), [(20, True), (110, False)])

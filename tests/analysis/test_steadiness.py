@@ -9,11 +9,10 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.doubles import without_double_hands
 from motionveil.analysis.enclosure import without_enclosed
 from motionveil.analysis.fingers import without_stray_hands
-from motionveil.analysis.persistence import unblinking
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import scene_frames
-from motionveil.scene.keypoints import BODY, HANDS, VISIBLE, WRIST
+from motionveil.scene.keypoints import BODY, HANDS, WRIST
 from motionveil.scene.scene import Detection
 
 from .test_fingers import waving
@@ -67,20 +66,6 @@ def test_a_rejected_hand_stays_covered_if_another_was_rejected_before(parts: lis
     x, y = keypoints[HANDS[0].start + 5, :2].astype(int)
     assert not frame.subjects[0].views[0].hands
     assert cover_of(frame, parts)[y, x]
-
-
-def hand_at(x: float) -> Detection:
-    keypoints = np.array(waving().keypoints)
-    keypoints[HANDS[0], 0] += x
-    keypoints[BODY] = 0
-    return replace(person(), keypoints=keypoints)
-
-
-@pytest.mark.parametrize(("shift", "is_drawn"), [(5, True), (70, False)])
-def test_a_hand_without_joints_does_not_vouch_for_one_elsewhere(shift: int, is_drawn: bool) -> None:
-    keyframes = keyframes_of([hand_at(shift * (index == 10)) for index in range(21)])
-    found = [each.detections[0].hands[0][0, 2] >= VISIBLE for each in unblinking(keyframes, Tuning())]
-    assert found[9:12] == [True, is_drawn, True]
 
 
 @pytest.mark.parametrize(

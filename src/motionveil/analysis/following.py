@@ -27,7 +27,9 @@ def followed(person: Detection, start: float, end: float, keyframes: Sequence[Ke
     if person.head is None:
         return person
     head = Head(*person.head.tolist())
-    if (shift := _shift(person.head[:2] + head.radius * np.array(_ON_HEAD, np.float32), start, end, keyframes)) is None:
+    if (
+        shift := shift_between(person.head[:2] + head.radius * np.array(_ON_HEAD, np.float32), start, end, keyframes)
+    ) is None:
         return person
     moved = head._replace(x=head.x + float(shift[0]), y=head.y + float(shift[1]))
     if _is_astray(moved, head, person.track, min(keyframes, key=lambda each: abs(each.time - end))):
@@ -53,7 +55,7 @@ def _is_astray(moved: Head, head: Head, track: int, keyframe: Keyframe) -> bool:
     return False
 
 
-def _shift(points: Float32Array, start: float, end: float, keyframes: Sequence[Keyframe]) -> Float32Array | None:
+def shift_between(points: Float32Array, start: float, end: float, keyframes: Sequence[Keyframe]) -> Float32Array | None:
     """The x and y by which a group of points (n, 2) moves between two times; None across a cut."""
     shift, grid = np.zeros(2, np.float32), keyframes[0].grid
     steps = [each.flows for each in keyframes if min(start, end) < each.time - 1e-6 < max(start, end)]

@@ -34,7 +34,6 @@ from ..scene.keypoints import (
     is_mirrored,
     mirrored,
     reach_of,
-    size_of_hand,
     unit,
     with_sides_of,
 )
@@ -74,8 +73,6 @@ _CLOSE_UP = 0.15  # length of an upper arm, relative to the height of the frame,
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
 _NECK = 2.3  # usual distance from the centre of a head to between the shoulders, at most, in its radii
 _STAYING = 0.8  # largest move of somebody who stays, relative to the root of their area
-_HAND_STEP = 2.0  # palms that a hand moves between keyframes, at most
-_LEGS = 0.3  # least share of legs in a pair of legs
 _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("torso", "leg"))
 _LIMBS = [WRIST, WRIST + 1, KNEE, KNEE + 1, ANKLE, ANKLE + 1]
 
@@ -357,10 +354,8 @@ def _lasting_radius(track: Sequence[_Witness], index: int) -> float:
 
 def _with_lasting_limbs(track: Sequence[_Witness], index: int, cost: float) -> Detection:
     """Limbs that are found only now and then are covered, but not drawn. Those that are missed for a moment stay."""
-    if (person := track[index].person).keypoints is None:
+    if (person := track[index].person).keypoints is None or not person.has_joints:
         return person
-    if not person.has_joints:
-        return person if person.is_hand else _with_lasting_hands(track, index, cost)
     keypoints, points = person.keypoints.copy(), _with_same_sides(track, index)
     seconds, has_joints = np.array([each.seconds for each in track]), points[:, BODY].any((1, 2))
     has_hands = points[:, [hand.start for hand in HANDS], 2] >= VISIBLE
@@ -386,34 +381,6 @@ def _enters_from_below(points: Float32Array, person: Detection, rows: int) -> Ma
     elbows = points[:, :ELBOW, 1] + arms.imag * np.maximum(1, least / (abs(arms) + 1))
     hips = own[:ELBOW, 1] + (own[HIP:KNEE, 1] - own[:ELBOW, 1]) * reach / reach_of(own)
     return np.asarray((reach > _CLOSE_UP * rows and hips.min() > rows) & (elbows > rows - _EDGE * reach))
-
-
-def _lasts(evidence: Sequence[float], index: int, cost: float) -> bool:
-    """Like `holds`. What is mostly missing needs as much evidence at the ends of a track as in its middle."""
-    beyond = min(sum(evidence), 0)
-    return holds([beyond, *evidence, beyond], index + 1, cost)
-
-
-def _with_lasting_hands(track: Sequence[_Witness], index: int, cost: float) -> Detection:
-    """Without joints, a hand is borne out by those along its way, in whoever's silhouette they lie."""
-    keypoints = np.array((person := track[index].person).keypoints)
-    # Beside a pair of legs that passes the camera, a hand without an arm would float.
-    are_legs = sum((each.person.cells == _LEG).sum() - _LEGS * each.person.silhouette.sum() for each in track) > 0
-    for hand in (keypoints[each] for each in HANDS if keypoints[each.start, 2] >= VISIBLE):
-        before, after = ([*_for_hand(hand, track[index::way])] for way in (-1, 1))
-        if (are_legs and person.head is None) or not _lasts(before[:0:-1] + after, index, 2 * cost):
-            hand[:, 2] = hand[:, 2].clip(max=FAINT)
-    return replace(person, keypoints=keypoints)
-
-
-def _for_hand(hand: Float32Array, track: Sequence[_Witness]) -> Iterator[float]:
-    """Follow a hand (21, 4) of the first witness, and yield the evidence of each in seconds."""
-    for now in track:
-        hands = [one for each in (now.person, *now.others) for one in each.hands if one[0, 2] >= VISIBLE]
-        steps = [np.hypot(*(each - hand)[:, :2].mean(0)) / (min(map(size_of_hand, (each, hand))) + 1) for each in hands]
-        if is_found := min(steps, default=np.inf) < _HAND_STEP:
-            hand = hands[np.argmin(steps)]
-        yield now.seconds * (1 if is_found else _MISSED)
 
 
 def _with_final_limbs(track: Sequence[_Witness], index: int, cost: float) -> Detection:

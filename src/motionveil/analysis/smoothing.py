@@ -35,6 +35,7 @@ from .embraces import with_wrapped_arms, without_borrowed_arms
 from .enclosure import without_enclosed
 from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
+from .hand_tracks import with_tracked_hands
 from .limbs import with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
@@ -85,10 +86,11 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     originals, keyframes = fork(keyframes)
     keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
-    keyframes = starmap(_without_dropouts, with_context(keyframes, INSTANT))
+    found, keyframes = fork(starmap(_without_dropouts, with_context(keyframes, INSTANT)))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
     keyframes = map(with_recovered_limbs, map(without_double_hands, bridged(keyframes, tuning)), originals)
     keyframes = unblinking(without_borrowed_arms(map(with_checked_limbs, keyframes)), tuning)
+    keyframes = with_tracked_hands(keyframes, found, tuning)
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
     keyframes = starmap(without_spikes, with_context(map(with_wrapped_arms, keyframes), SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)

@@ -89,7 +89,8 @@ class Subject:
 
     def from_either_side(self) -> Iterator[Subject]:
         """Yield copies as if only one of two views had landmarks. Fingers need not be halfway between their places."""
-        for own in self.views if all(view.hands for view in self.views) and len(self.views) > 1 else ():
+        have_hands = all(any(pose[BODY.stop :].any() for pose in view.poses) for view in self.views)
+        for own in self.views if have_hands and len(self.views) > 1 else ():
             views = [view.with_landmarks_of(own if view is own else None) for view in self.views]
             yield from replace(self, views=views).with_doubted()
 

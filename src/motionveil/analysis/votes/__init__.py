@@ -26,6 +26,6 @@ def voted(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
             if is_drawn(person) and not is_small(person):
                 person = with_calm_outline(person, voters, covered)
             person = with_calm_limbs(person, voters, grid) if person.has_joints else person
-            person = with_borrowed_hand(person, voters, grid) if is_drawn(person) else person
+            person = with_borrowed_hand(person, voters, keyframe) if is_drawn(person) else person
             people.append(with_calm_head(person, voters, grid) if is_drawn(person) else person)
         yield replace(keyframe, detections=tuple(people))

@@ -10,15 +10,16 @@ import numpy as np
 
 from ..._core.types import Float32Array, Mask
 from ...scene.keypoints import HANDS, KEYPOINTS, VISIBLE, size_of_hand
-from ...scene.scene import Detection, whole
-from .voters import Voter
+from ...scene.scene import Detection, Keyframe, whole
+from ..landmarks import is_same_hand
+from .voters import Voter, is_drawn
 
 _SLACK = 0.6  # palms by which flow may miss a hand
 _FITTING, _LEAST = 0.7, 6  # least share of the landmarks in the frame that lie on the silhouette, and their number
 
 
-def with_borrowed_hand(person: Detection, voters: Sequence[Voter], grid: tuple[int, int]) -> Detection:
-    """A lone hand with the likeliest fingers that flow carries onto its silhouette, unless it has any."""
+def with_borrowed_hand(person: Detection, voters: Sequence[Voter], keyframe: Keyframe) -> Detection:
+    """A lone hand with the likeliest fingers that flow carries onto its silhouette, unless these are drawn already."""
     if not person.is_hand or person.keypoints is not None:
         return person
     votes = list[tuple[float, Float32Array]]()
@@ -28,11 +29,13 @@ def with_borrowed_hand(person: Detection, voters: Sequence[Voter], grid: tuple[i
         for group in (each for each in HANDS if other.keypoints[each.start, 2] >= VISIBLE):
             hand, palm = other.keypoints[group], size_of_hand(other.keypoints[group])
             points = hand[:, :2] + np.median(voter.fetched(hand[:, :2]) - hand[:, :2], 0)
-            if (placed := _placed(points, palm, person.silhouette_in(whole(grid)))) is not None:
+            if (placed := _placed(points, palm, person.silhouette_in(whole(keyframe.grid)))) is not None:
                 keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
                 keypoints[group] = np.column_stack([placed, hand[:, 2:]])
                 votes.append((float(voter.at(placed[None], palm)[1].max()), keypoints))
-    return replace(person, keypoints=max(votes, key=lambda each: each[0])[1]) if votes else person
+    new = replace(person, keypoints=max(votes, key=lambda each: each[0])[1]) if votes else person
+    drawn = (one for each in filter(is_drawn, keyframe.detections) for one in each.hands if one[0, 2] >= VISIBLE)
+    return person if any(is_same_hand(own, each) for each in drawn for own in new.hands) else new
 
 
 def _placed(points: Float32Array, palm: float, mask: Mask) -> Float32Array | None:
