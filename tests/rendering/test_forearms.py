@@ -99,11 +99,3 @@ def test_a_forearm_stays_when_its_hand_is_misread(is_cut: bool) -> None:
     person.shares[:72] = 0  # no arm lies behind the misread wrist
     arm = forearms([person._replace(keypoints=keypoints)], 0.2, is_cut=is_cut)[0][-1]
     assert (arm.back.imag > 0.9) != is_cut
-
-
-@pytest.mark.parametrize(("is_cut", "count"), [(False, 2), (True, 1)])
-def test_a_clasp_goes_on_when_it_joins_a_body(is_cut: bool, count: int) -> None:
-    forearms, clasp = Forearms(), hand_with(LEFT, RIGHT)
-    forearms([clasp], 0, is_cut=True)
-    clasp.parts[140:] = 1 + BODY_PARTS.index("torso")
-    assert len(forearms([clasp], 0.04, is_cut=is_cut)[0]) == count

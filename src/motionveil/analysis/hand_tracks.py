@@ -143,7 +143,7 @@ def _owner(
     hull, theirs = hull_of(hand, grid), union((each for each in now.keyframe.detections if each.track in owners), grid)
     if key not in now.hands and theirs[hull].sum() < _COVERED * hull.sum():
         return None
-    around = distance_transform(~hull) <= size_of_hand(hand) / 2
+    around = distance_transform(~hull) <= size_of_hand(hand)
     possible = (each for each in people if each.track in owners and each.within(whole(grid))[around].any())
     return max(possible, key=lambda each: (each.is_hand, owners.count(each.track)), default=None)
 

@@ -104,10 +104,9 @@ def _forearms(person: Silhouette, people: Sequence[Silhouette], last: Sequence[F
         evidence = _evidence(wrist, palm * rays, near, beyond=0.8).mean(1)
         back = _mode(rays, (evidence + 0.1) ** 6 * np.exp(_STIFFNESS * (rays / rays[0]).real))
         own = Forearm(hand, wrist, back, 0, palm, {})
-        clasps = [each for each in last if each.hand is None]  # they go on if the hand joins a body's silhouette
-        if len(hands) == 1 and (is_lone_hand(person) or clasps):
+        if len(hands) == 1 and is_lone_hand(person):
             other, certainty = _clasping(own, complex(*hand[:, :2].mean(0)), person, near)
-            if certainty > _CLASP[_same(other, last) is None] and (is_lone_hand(person) or _same(other, clasps)):
+            if certainty > _CLASP[_same(other, last) is None]:
                 yield _traced(other, person, near)
         yield _traced(own, person, near)
 
