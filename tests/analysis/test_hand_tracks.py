@@ -82,6 +82,13 @@ def test_a_hand_that_passes_from_one_track_to_another_stays_one() -> None:
     assert [columns(each) for each in smoothed(keyframes, Tuning())] == [[50]] * 14
 
 
+@pytest.mark.parametrize(("x", "count"), [(50, 1), (80, 2)])
+def test_a_hand_that_is_also_read_upside_down_is_drawn_once(x: int, count: int) -> None:
+    keypoints = np.array(with_hand(50).keypoints)
+    keypoints[HANDS[1]] = with_hand(x).hands[0][::-1]
+    assert len(columns(tracked(keyframes_of([replace(with_hand(50), keypoints=keypoints)] * 11))[5])) == count
+
+
 def test_a_hand_moves_with_the_camera() -> None:
     people = [replace(with_hand(None if n == 5 else 50 + 60 * (n >= 5)), left=40 + 60 * (n >= 5)) for n in range(15)]
     keyframes = keyframes_of(people)

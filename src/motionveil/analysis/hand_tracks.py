@@ -29,6 +29,7 @@ from .votes.voters import is_drawn
 
 _SECONDS = 2.0  # before and after, over which a hand is judged
 _STEP = 2.0  # palms that it moves between two sightings, at most
+_APART = 0.75  # least palms between two hands; any nearer, the network has read one in two ways
 _MISSED = -0.6  # the evidence of a keyframe that lacks it
 _COVERED = 0.5  # least share of an interpolated hand that lies within the cover of its owners
 _LEGS, _LEG = 0.3, 1 + BODY_PARTS.index("leg")  # least share of legs in a pair of legs
@@ -64,7 +65,7 @@ def with_tracked_hands(keyframes: Iterable[Keyframe], found: Iterable[Keyframe],
             # A fast hand can have several tracks. Two are two hands only if they are found together.
             together = (each for each in near if owner and {key, *hands[owner]} <= each.hands.keys())
             if owner and any(together) and _lasts(key, owner, now, near, tuning):
-                hands[owner][key] = hand
+                hands[owner][key] = _steadied(hand, owner) if key in now.hands else hand
         changed = {each: _with_hands(each, [*own.values()], keyframe.grid) for each, own in hands.items()}
         yield replace(keyframe, detections=tuple(changed.get(each, each) for each in keyframe.detections))
 
@@ -76,8 +77,8 @@ def _tracked(keyframes: Iterable[Keyframe], found: Iterable[Keyframe], tuning: T
         seen = _sightings(now)
         # Flow follows the camera, but can leave a hand for what is behind it.
         places = [(each.hand, _moved(each, now.time, past)) for each in last.values()] if seen else []
-        steps = [min(_distance(each.hand, one) for one in both) for each in seen for both in places]
-        scores = (_STEP - np.reshape(steps, (len(seen), len(places)))).clip(0)
+        affinities = [max(_affinity(each.hand, one) for one in both) for each in seen for both in places]
+        scores = np.reshape(affinities, (len(seen), len(places)))
         scores *= [np.exp((each.time - now.time) / tuning.patience) for each in last.values()] if seen else 1
         known = {row: [*last][column] for row, column in best_pairs(scores) if scores[row, column]}
         hands = {known.get(row, next(keys)): each for row, each in enumerate(seen)}
@@ -107,6 +108,12 @@ def _distance(one: Float32Array, two: Float32Array) -> float:
     return float(np.hypot(*(one - two)[:, :2].mean(0))) / (min(size_of_hand(one), size_of_hand(two)) + 1)
 
 
+def _affinity(hand: Float32Array, last: Float32Array) -> float:
+    """How well a hand (21, 4) continues another, by place and shape; 0 if it is too far away."""
+    misfit = float(np.hypot(*(hand - last)[:, :2].T).mean()) / (size_of_hand(last) + 1)
+    return (_distance(hand, last) < _STEP) / (0.1 + misfit)
+
+
 def _moved(seen: _Sighting, time: float, keyframes: Sequence[Keyframe]) -> Float32Array:
     shift = shift_between(seen.hand[::4, :2], seen.time, time, keyframes)
     return seen.hand if shift is None else seen.hand + np.pad(shift, (0, 2))
@@ -115,10 +122,7 @@ def _moved(seen: _Sighting, time: float, keyframes: Sequence[Keyframe]) -> Float
 def _hand_at(key: int, now: _Step, near: Sequence[_Step]) -> Float32Array | None:
     """The hand (21, 4) of a track, as found or between two sightings; None beyond its ends."""
     if key in now.hands:
-        _, hand, owners = now.hands[key]
-        own = (one for each in now.keyframe.detections if each.track in owners for one in _shown(each))
-        steadied = (each for each in own if is_same_hand(each, hand))
-        return min(steadied, key=lambda each: abs(each - hand).sum(), default=hand)
+        return now.hands[key].hand
     seen = [each.hands[key] for each in near if key in each.hands]
     before, after = ([each for each in seen if side * (each.time - now.time) > 0] for side in (-1, 1))
     if not (before and after):
@@ -129,10 +133,16 @@ def _hand_at(key: int, now: _Step, near: Sequence[_Step]) -> Float32Array | None
     return hand_between(first, second, (now.time - ends[0].time) / (ends[1].time - ends[0].time))
 
 
+def _steadied(hand: Float32Array, owner: Detection) -> Float32Array:
+    """The hand (21, 4) that smoothing has given somebody in the place of one that was found, if any."""
+    there = (each for each in _shown(owner) if _distance(each, hand) < _APART)
+    return min(there, key=lambda each: abs(each - hand).sum(), default=hand)
+
+
 def _is_drawn_already(hand: Float32Array, keyframe: Keyframe, others: Sequence[Float32Array]) -> bool:
     """Whether a hand (21, 4) is among others, or on an arm of a figure with joints."""
     on_arms = (one for each in keyframe.detections if each.has_joints and is_drawn(each) for one in _shown(each))
-    return any(is_same_hand(hand, each) for each in (*others, *on_arms))
+    return any(is_same_hand(hand, each) for each in on_arms) or any(_distance(hand, each) < _APART for each in others)
 
 
 def _owner(
