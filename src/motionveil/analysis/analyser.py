@@ -52,6 +52,7 @@ from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise,
 from .slivers import Slivers
 from .smoothing import smoothed
 from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
+from .splits import rejoined
 from .things import ThingFinder
 from .tracking import Tracker
 from .tuning import Tuning
@@ -281,12 +282,12 @@ class Analyser:
 def refine(scene: Scene, tuning: Tuning) -> None:
     """Complete a scene whose keyframes are tracked."""
     summaries, shots, grid = dict[int, Summary](), list[tuple[float, float]](), (1, 1)
-    for keyframe in summarise(scene.keyframes(), summaries, tuning):
+    for keyframe in summarise(rejoined(scene.keyframes(), tuning), summaries, tuning):
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
     fragments = {key for key, each in summaries.items() if not each.number}
-    meeting = separated(keyed(scene.keyframes(), summaries, tuning), tuning, fragments)
+    meeting = separated(keyed(rejoined(scene.keyframes(), tuning), summaries, tuning), tuning, fragments)
     vague = fragments | {key for key, each in summaries.items() if not each.has_landmarks}
     parting = separated(scene.keyframes(backwards=True), tuning, vague, backwards=True)
     forwards = carried(scene.keyframes(), summaries, tuning)

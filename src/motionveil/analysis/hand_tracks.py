@@ -148,14 +148,16 @@ def _is_drawn_already(hand: Float32Array, keyframe: Keyframe, others: Sequence[F
 def _owner(
     hand: Float32Array, key: int, people: Sequence[Detection], now: _Step, near: Sequence[_Step]
 ) -> Detection | None:
-    """Of the people beside the hand (21, 4) of a track, the one in whom it is found most often."""
+    """The one beside the hand (21, 4) of a track in whom it is found most often, unless they have joints."""
     owners, grid = [one for each in near if key in each.hands for one in each.hands[key].owners], now.keyframe.grid
     hull, theirs = hull_of(hand, grid), union((each for each in now.keyframe.detections if each.track in owners), grid)
     if key not in now.hands and theirs[hull].sum() < _COVERED * hull.sum():
         return None
     around = distance_transform(~hull) <= size_of_hand(hand)
-    possible = (each for each in people if each.track in owners and each.within(whole(grid))[around].any())
-    return max(possible, key=lambda each: (each.is_hand, owners.count(each.track)), default=None)
+    possible = [each for each in people if each.track in owners and each.within(whole(grid))[around].any()]
+    possible += (each for each in now.keyframe.detections if each.has_joints and is_drawn(each))
+    owner = max(possible, key=lambda each: (each.is_hand, owners.count(each.track)), default=None)
+    return owner if owner in people else None
 
 
 def _lasts(key: int, owner: Detection, now: _Step, near: Sequence[_Step], tuning: Tuning) -> bool:

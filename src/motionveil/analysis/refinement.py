@@ -252,7 +252,7 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
             replace(
                 each,
                 track=first[summaries[each.track]],
-                is_recognised=each.track not in summaries[each.track].turns,
+                is_recognised=each.is_recognised and each.track not in summaries[each.track].turns,
                 is_glimpse=False,  # the whole track has decided that
             )
             for each in keyframe.detections
