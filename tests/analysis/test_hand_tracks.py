@@ -10,7 +10,7 @@ from motionveil.analysis.hand_tracks import with_tracked_hands
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import scene_frames
-from motionveil.scene.keypoints import HANDS
+from motionveil.scene.keypoints import BODY, HANDS
 from motionveil.scene.scene import Detection, Keyframe
 
 from .test_smoothing import LEG, TORSO, keyframes_of, person
@@ -94,3 +94,10 @@ def test_a_hand_moves_with_the_camera() -> None:
     keyframes = keyframes_of(people)
     keyframes[5] = replace(keyframes[5], flows=np.full((1, 40, 40, 2), (-12, 0), np.float32))
     assert columns(tracked(keyframes)[5]) == [110]
+
+
+def test_a_neighbour_does_not_get_the_hand_of_somebody_with_joints() -> None:
+    found = keyframes_of([with_hand(50, track=1 + (n == 3)) for n in range(21)])
+    pair = replace(person(group=BODY), number=1), with_hand(None, track=2)
+    keyframes = with_tracked_hands([replace(each, detections=pair) for each in found], found, Tuning())
+    assert not any(map(columns, keyframes))

@@ -383,3 +383,11 @@ def test_the_forearms_of_a_body_that_is_shrunk_into_the_frame_are_guesses(radius
     people = [replace(walker(), keypoints=keypoints, head=head) for _ in range(11)]
     (result,) = [*with_lasting_limbs(keyframes_of(people), Tuning())][5].detections
     assert np.array(result.keypoints)[WRIST, 2] == (1 if is_drawn else FAINT)
+
+
+@pytest.mark.parametrize("has_limbs", [True, False])
+def test_shoulders_alone_must_last_longer_than_a_whole_pose(has_limbs: bool) -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[ELBOW:, 2] *= has_limbs
+    people = [replace(walker(), keypoints=keypoints if 10 <= n < 18 else None) for n in range(30)]
+    assert decided(people)[14].has_joints == has_limbs

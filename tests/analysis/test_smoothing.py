@@ -98,9 +98,10 @@ def test_what_joins_the_track_of_a_hand_is_covered_under_both_names(part: int, r
     assert cells_of(people, last.grid, [part]).sum() == 60 * rows
 
 
-def test_a_steady_shape_that_is_certain_stays_sharp() -> None:
-    people = [replace(person(LEG, None), number=1, score=0.8)] * 31
-    assert [*smoothed(keyframes_of(people), Tuning())][15].detections[0].vagueness == 0
+@pytest.mark.parametrize(("top", "width", "vagueness"), [(0, 60, 0), (40, 140, 0), (40, 60, 0.8)])
+def test_a_certain_shape_stays_sharp_unless_its_head_should_be_seen(top: int, width: int, vagueness: float) -> None:
+    people = [replace(person(LEG, None, width=width), top=top, number=1, score=0.8)] * 31
+    assert [*smoothed(keyframes_of(people), Tuning())][15].detections[0].vagueness == vagueness
 
 
 @pytest.mark.parametrize(("length", "is_drawn"), [(2, True), (8, False)])

@@ -3,10 +3,11 @@
 import numpy as np
 import pytest
 
+from motionveil._core.types import BODY_PARTS, Silhouette
 from motionveil.imaging import components
 from motionveil.rendering.cloth import Waist
 from motionveil.rendering.layers import Window
-from motionveil.rendering.outlines import add_trunk, open_end
+from motionveil.rendering.outlines import add_trunk, chest_of, open_end
 from motionveil.rendering.trousers import add_seam, part_legs
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import Head
@@ -54,3 +55,16 @@ def test_only_a_bust_fades_at_its_lower_end(end: int, legs: float, fades: bool) 
 @pytest.mark.parametrize(("spine", "axis"), [(0.6 + 0.8j, 24 + 32j), (1, 40j)])
 def test_a_waist_turns_in_a_fall_but_not_with_a_misplaced_head(spine: complex, axis: complex) -> None:
     assert Waist(0, 0.5, axis, spine).after(Waist(0, 0.5, 40j, 1j), 0.9).axis == pytest.approx(axis)
+
+
+@pytest.mark.parametrize(
+    ("part", "down", "is_filled"), [("torso", (0, 1), True), ("torso", (1, 0), False), ("hair", (0, 1), False)]
+)
+def test_a_chest_is_whole_but_ends_with_its_silhouette(part: str, down: tuple[int, int], is_filled: bool) -> None:
+    shares = np.ones((90, 70), np.float32)
+    shares[30:60, :45] = 0
+    parts = np.full(shares.shape, 1 + BODY_PARTS.index(part), np.uint8)
+    person = Silhouette(1, (65, 60, 135, 150), WINDOW.shape, shares, parts)
+    chest = WINDOW.mask(chest_of(person, Head(100, 35, 20, *down, 0, 0, -1)))
+    assert chest[90:120, 85:115].all() == chest.any() == is_filled
+    assert not chest[153:].any()

@@ -48,7 +48,7 @@ from .poses.crossing import with_own_arms
 from .poses.fusion import Fusion
 from .poses.truncation import Continuation
 from .propagation import Propagation
-from .refinement import Summary, doubts_of, keyed, numbered, resolve, summarise, tracks_of
+from .refinement import Summary, doubts_of, gap_at, keyed, numbered, resolve, summarise, tracks_of
 from .slivers import Slivers
 from .smoothing import smoothed
 from .sources import BoxSegmenter, PeopleSource, on_grid, overlooked
@@ -287,9 +287,13 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
     fragments = {key for key, each in summaries.items() if not each.number}
-    meeting = separated(keyed(rejoined(scene.keyframes(), tuning), summaries, tuning), tuning, fragments)
+
+    def returns(track: int, time: float) -> bool:
+        return gap_at(time, summaries[track], replace(tuning, join_seconds=tuning.gap_seconds)) is not None
+
+    meeting = separated(keyed(rejoined(scene.keyframes(), tuning), summaries, tuning), tuning, fragments, returns)
     vague = fragments | {key for key, each in summaries.items() if not each.has_landmarks}
-    parting = separated(scene.keyframes(backwards=True), tuning, vague, backwards=True)
+    parting = separated(scene.keyframes(backwards=True), tuning, vague, returns, backwards=True)
     forwards = carried(scene.keyframes(), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
     results: dict[str, Sequence[Any]] = {

@@ -31,6 +31,7 @@ _SECONDS = 0.25  # in which a sighting loses a factor of e
 _GAIN = 1.6  # certainty at the end of a long run of sightings; from 1, a hand has its full shape
 _ASTRAY = 0.4  # upper arms between a hand and a wrist, from which they do not move together
 _HUGE = 0.6  # longest palm, in upper arms, of somebody who is too far away for perspective to enlarge it
+_FAR = 0.2  # longest upper arm of theirs, relative to the short side of the frame, if that cuts off their knees
 _FLAT, _FOLDED = 0.6, -0.5  # upper arms from which a forearm shows its direction; least cosine of its hand with that
 _MOVED = 0.2  # palms from which a finger has left its cover
 _STRAY = 0.35, 0.65  # upper arms from which a hand is not drawn: if nearer to the elbow, and in any case
@@ -45,7 +46,8 @@ def without_stray_hands(keyframe: Keyframe) -> Keyframe:
         for side, group in enumerate(HANDS):
             forearm = [ELBOW + side, WRIST + side]
             to_elbow, to_wrist = np.hypot(*(keypoints[forearm] - keypoints[group.start])[:, :2].T) / reach
-            is_huge = in_frame[KNEE + side] and size_of_hand(keypoints[group]) > _HUGE * reach
+            is_far = in_frame[KNEE + side] or reach < _FAR * min(keyframe.grid)
+            is_huge = is_far and size_of_hand(keypoints[group]) > _HUGE * reach
             if (
                 is_huge
                 or _is_folded(keypoints, side)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import replace
 
 import numpy as np
@@ -20,21 +20,29 @@ _WHOLE = 0.85  # share of their last view from which somebody is not passing beh
 
 
 def separated(
-    keyframes: Iterable[Keyframe], tuning: Tuning, fragments: Container[int] = (), *, backwards: bool = False
+    keyframes: Iterable[Keyframe],
+    tuning: Tuning,
+    fragments: Container[int] = (),
+    returns: Callable[[int, float], bool] = lambda track, time: True,
+    *,
+    backwards: bool = False,
 ) -> Iterator[Keyframe]:
     """Yield tracked keyframes in which those who touch have a silhouette each. No cell loses its cover or an owner.
 
     fragments: tracks that get no figure, so that their hosts are still drawn whole.
+    returns: whether a track that is missing at a time is detected soon before and after.
     backwards: whether keyframes come in reverse order. Then those who part are divided, but no fragments.
     """
     before: dict[int, Detection] = {}
     last, times = None, dict[int, float]()  # at which people were last detected
+    proven = set[int]()  # who had joints or a head then
     for keyframe in keyframes:
         later, last = (last if backwards else keyframe) or keyframe, keyframe
         found = {each.track: each for each in keyframe.detections}
         whole: dict[int, Detection] = {}
         lost = [key for key, each in before.items() if key not in found and each.score >= tuning.convincing]
         times = {key: times[key] for key in lost} | dict.fromkeys(found, keyframe.time)
+        proven = (proven & {*lost}) | {key for key, each in found.items() if each.has_joints or each.head is not None}
         if backwards:  # any earlier, they were mostly hidden
             lost = [key for key in lost if key not in fragments and times[key] - keyframe.time <= INSTANT]
         if lost and found and (flow := flow_across(later, backwards=backwards)) is not None:
@@ -44,7 +52,9 @@ def separated(
                 pair = divided_by_place(expected[key], found, expected, tuning)
                 pair = pair or _side_by_side(expected[key], found, expected, tuning, keyframe.grid)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
-                if pair and key not in fragments and _is_sliver(before[key], *pair.values()):
+                # A mere shape that never comes out again was a leg or a coat, and would tear its host apart.
+                is_guess = key not in proven and not returns(key, keyframe.time)
+                if pair and key not in fragments and (is_guess or _is_sliver(before[key], *pair.values())):
                     pair[key] = replace(pair[key], is_glimpse=True)
                     whole = {host: found[host] for host in pair if host != key} | whole
                 found |= pair

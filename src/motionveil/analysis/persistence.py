@@ -68,6 +68,7 @@ _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is
 _LEAP = 0.75  # the same for its place, in its radii
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
+_SHOULDERS = 0.5  # at most, that of joints without any limb
 _PROTRUDING = 3.0  # that of an arm that sticks out of a body, which hides it for the rest of a stride
 _CLOSE_UP = 0.15  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
@@ -216,6 +217,8 @@ def _for_joints(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> flo
         steadiness = float(np.interp(slip, _SLIP, (1, _MISSED)))
     if now.person.is_truncated:  # the trunk of such a pose is partly a guess
         return steadiness
+    if keypoints[_LIMBS, 2].max() < VISIBLE:  # shoulders can be put under any face
+        steadiness = min(steadiness, _SHOULDERS)
     steadiness = min(steadiness, _MISSED / 2) if _has_borrowed_arm(now, keypoints) else steadiness
     return min(steadiness, float(np.interp(share_beyond_bones(now.person, [_TORSO]), _UNEXPLAINED, (1, -1))))
 

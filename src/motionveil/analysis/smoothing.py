@@ -45,7 +45,7 @@ from .remains import with_remains
 from .sightings import sightings, with_steady_depths
 from .slivers import with_slivers_of, without_slivers
 from .spikes import SPIKE_SECONDS, without_spikes
-from .tuning import CERTAIN, INSTANT, Tuning
+from .tuning import CERTAIN, INSTANT, NOISE, Tuning
 from .turns import turned
 from .votes import voted
 from .votes.voters import is_drawn
@@ -216,9 +216,18 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         jump, score, bare = np.mean(values or [(0, 0, False)], 0)
         vagueness = np.interp(jump, _JUMPS, (0, 1)) * np.interp(score, _SURE, (1, 0.45))
         # An uncertain shape with neither head nor limbs may be anything, however steady it is.
-        vagueness = max(vagueness, _BARE * bare * np.interp(score, _SURE, (1, 0)))
+        # So may one that has room for a head in the frame: it is mostly several people.
+        in_view = np.mean([_has_headroom(each, keyframe.grid[1]) for each in track] or 0)
+        vagueness = max(vagueness, _BARE * bare * np.interp(score, _SURE, (1, in_view)))
         detections.append(replace(person, vagueness=round(float(vagueness), 2)))
     return replace(keyframe, detections=tuple(detections))
+
+
+def _has_headroom(person: Detection, width: int) -> bool:
+    """Whether a body is upright, and touches neither the top of the frame nor its sides."""
+    x, y, columns, rows = cv2.boundingRect(person.silhouette.view(np.uint8))
+    room = min(person.top + y, person.left + x, width - person.left - x - columns)
+    return not person.is_hand and rows > columns and room > NOISE
 
 
 def _with_faces(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

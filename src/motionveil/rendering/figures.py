@@ -36,7 +36,7 @@ from .layers import (
     with_shadows,
 )
 from .necks import collar_of, is_head_alone, neck_of
-from .outlines import add_trunk, bend_of_spine, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
+from .outlines import add_trunk, bend_of_spine, chest_of, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
 from .posture import LEG_RADII, Posture, Side, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
@@ -104,9 +104,8 @@ def _distant_head(person: Silhouette, waist: Waist) -> Head | None:
 def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale: float) -> Layer:
     """The silhouette without what is drawn over it."""
     corner = complex(*person.box[:2])
-    window = Window.around(
-        [corner, complex(*person.box[2:]) - 1 - 1j, *_around_legs(pose, person.grid)], 0.5, scale, _DETAIL
-    )
+    least = [] if pose.sides or pose.head is None else chest_of(person, pose.head)
+    window = _window(person, pose, least, scale)
     shift, size = (corner - window.origin) * window.scale, float(np.sqrt(person.shares.sum())) * window.scale
     matrix = np.array([[window.scale, 0, shift.real], [0, window.scale, shift.imag]])
 
@@ -135,7 +134,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
             clothe(skin, shape, colours, outfit.sleeves, window)
     elif head is not None:
         arms = cv2.convertScaleAbs((4 * cloth.arms(window) - 1).clip(0, 1), alpha=255)
-        add_trunk(shape, head, cloth.waist.share, window)
+        add_trunk(window.paint(shape, least), head, cloth.waist.share, window)
         shape = fitted_to_head(shape, head, window.paint(arms | part([_LEG]), _towards(pose.hands, head, 255)), window)
     if pose.head is None and not pose.hands:
         colours = _with_hair(colours, part(HEAD), whole, person, size)
@@ -195,11 +194,14 @@ def _towards(hands: Sequence[Float32Array], head: Head, value: int) -> Iterator[
     return (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, value) for hand in hands)
 
 
-def _around_legs(pose: Posture, grid: tuple[int, int]) -> Iterator[complex]:
-    """Points within a grid whose box contains the legs that were seen."""
-    for joint in (each for side in pose.sides if side.seen > 2 for each in side.leg[1:]):
-        for point in (joint + way * (0.2 + 0.2j) * pose.reach for way in (-1, 1)):
-            yield complex(min(max(point.real, 0), grid[1] - 1), min(max(point.imag, 0), grid[0] - 1))
+def _window(person: Silhouette, pose: Posture, more: Iterable[Stroke], scale: float) -> Window:
+    """That around a silhouette, the legs that were seen and further strokes, as far as these are in the frame."""
+    discs = [(each, 0.2 * pose.reach) for side in pose.sides if side.seen > 2 for each in side.leg[1:]]
+    discs += (disc for points, radii, _ in more for disc in zip(points, radii, strict=True))
+    corners = np.array([centre + way * (1 + 1j) * radius for centre, radius in discs for way in (-1, 1)])
+    corners = corners.real.clip(0, person.grid[1] - 1) + 1j * corners.imag.clip(0, person.grid[0] - 1)
+    own = complex(*person.box[:2]), complex(*person.box[2:]) - 1 - 1j
+    return Window.around([*own, *corners.tolist()], 0.5, scale, _DETAIL)
 
 
 def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:

@@ -22,6 +22,8 @@ _SLIMMEST, _WIDEST = (1.7, 1.5, 0.9), (2.6, 2.6, 7.0)  # half their width there
 _ROUNDING = 0.4  # the blur of an outline without joints
 _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these proportions come to hold
 _TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the middle of a body from which it must have one
+_COLLAR = 1.2  # the depth at which it begins
+_CHEST = 1.0, 3.0  # areas of a torso, in squares of that unit, between which it comes to be completed
 _HIDDEN = 0.35, 0.55  # see `_hidden_below`: between these, a body comes to go on behind others
 _BUST = 7.5, 9.5  # depths of its end between which a body ceases to be a bust
 _CLOSE = 0.1, 0.13  # the same for the radius of its head, relative to the short side; a close-up may end with an arm
@@ -133,8 +135,24 @@ def add_trunk(shape: UInt8Array, head: Head, legs: float, window: Window) -> Non
     down = window.origin + complex(body["m10"], body["m01"]) / (body["m00"] or 1) / window.scale - centre
     evidence = (direction(down).imag, _UPRIGHT), (abs(down) / head.radius, _BELOW), (legs, (0.15, 0.3))
     if certainty := float(np.prod([np.interp(*each, (0, 1)) for each in evidence])):
-        spine = [centre + head.radius * each * direction(down) for each in (1.2 + _TRUNK, _BELOW[1])]
+        spine = [centre + head.radius * each * direction(down) for each in (_COLLAR + _TRUNK, _BELOW[1])]
         window.paint(shape, [Stroke(spine, [_TRUNK * head.radius * certainty] * 2)])
+
+
+def chest_of(person: Silhouette, head: Head) -> list[Stroke]:
+    """The slimmest chest below an upright head, if the parts show one there. Dark or shiny clothes leave it in rags."""
+    centre, trunk = complex(head.x, head.y), cv2.moments(person.shares * (person.parts == _TORSO))
+    down = complex(*person.box[:2]) + complex(trunk["m10"], trunk["m01"]) / (trunk["m00"] or 1) - centre
+    evidence = [(min(head.down_y, direction(down).imag), _UPRIGHT), (trunk["m00"] / head.radius**2, _CHEST)]
+    evidence.append((min(head.x, person.grid[1] - head.x) / head.radius, (0, _SLIMMEST[1])))  # half a torso leans
+    if not (certainty := float(np.prod([np.interp(*each, (0, 1)) for each in evidence]))):
+        return []
+    # It ends with the silhouette, unless the frame cuts that off.
+    beyond = max(0.0, 1 - 4 * (person.grid[0] - person.box[3]) / head.radius) * _BELOW[1]
+    end = min(_DEPTHS[1], (person.box[3] - head.y) / head.radius + beyond)
+    radius = certainty * min(_SLIMMEST[1], (end - _COLLAR) / 2)
+    spine = [centre + head.radius * each * direction(down) for each in (_COLLAR + radius, end - radius)]
+    return [Stroke(spine, [radius * head.radius, 0.85 * radius * head.radius])] * (radius > 0)
 
 
 def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Window) -> UInt8Array:
