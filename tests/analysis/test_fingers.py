@@ -15,11 +15,13 @@ from motionveil.scene.keypoints import (
     FAINT,
     HANDS,
     HIP,
+    KNEE,
     SHAPED,
     SHOULDER,
     VISIBLE,
     WRIST,
     mirrored,
+    reach_of,
 )
 from motionveil.scene.scene import Detection
 
@@ -108,3 +110,12 @@ def test_a_hand_away_from_its_wrist_is_only_covered(shift: tuple[int, int], is_d
 
 def test_a_hand_as_long_as_an_arm_is_not_drawn() -> None:
     assert not without_stray_hands(keyframes_of([waving(turn=3)])[0]).detections[0].hands
+
+
+@pytest.mark.parametrize(("side", "count"), [(4, 1), (8, 0)])
+def test_only_somebody_near_the_camera_can_have_a_huge_hand(side: int, count: int) -> None:
+    keypoints = np.array(waving(turn=3).keypoints)
+    keypoints[KNEE : KNEE + 2, 1] = 9_000
+    (keyframe,) = keyframes_of([replace(waving(), keypoints=keypoints)])
+    keyframe = replace(keyframe, changed=np.zeros([round(side * reach_of(keypoints))] * 2, bool))
+    assert len(without_stray_hands(keyframe).detections[0].hands) == count

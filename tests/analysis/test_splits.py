@@ -9,7 +9,7 @@ from motionveil.analysis.merging import separated
 from motionveil.analysis.refinement import Summary, keyed, resolve, summarise
 from motionveil.analysis.splits import rejoined
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.keypoints import BODY
+from motionveil.scene.keypoints import BODY, HANDS
 from motionveil.scene.scene import Detection, Keyframe
 
 from .test_smoothing import keyframes_of, person
@@ -34,12 +34,12 @@ def tracks(keyframes: list[Keyframe]) -> list[list[int]]:
 
 
 def test_somebody_who_passes_a_pole_stays_whole_and_is_not_shown_meanwhile() -> None:
-    keyframes, summaries = shot([body(1)], halves(), halves(), [body(2)], [body(2)]), dict[int, Summary]()
+    keyframes, summaries = shot([body(1)], halves(), halves(), [body(2)], [body(1)]), dict[int, Summary]()
     keyframes = [*summarise(rejoined(keyframes, Tuning()), summaries, Tuning())]
     assert tracks(keyframes) == [[1]] * 5
     people = [each.detections[0] for each in keyed(keyframes, resolve(summaries, Tuning()), Tuning())]
     assert [each.silhouette.sum() for each in people] == [6000] * 5
-    assert [each.is_recognised for each in people] == [True, False, False, True, True]
+    assert [each.is_recognised for each in people] == [True, False, False, False, True]
 
 
 @pytest.mark.parametrize(
@@ -54,6 +54,12 @@ def test_somebody_who_passes_a_pole_stays_whole_and_is_not_shown_meanwhile() -> 
 def test_those_who_may_be_two_keep_their_tracks(rest: list[list[Detection]]) -> None:
     keyframes = shot([body(1)], *rest)
     assert tracks([*rejoined(keyframes, Tuning())]) == tracks(keyframes)
+
+
+def test_the_fingers_of_a_piece_stay_covered() -> None:
+    piece = replace(halves()[1], keypoints=person(group=HANDS[0], size=120).keypoints)
+    (joined,) = [*rejoined(shot([body(1)], [halves()[0], piece], [body(2)]), Tuning())][1].detections
+    assert joined.within((49, 160, 51, 165)).all()
 
 
 def test_no_track_is_given_to_two_at_once() -> None:

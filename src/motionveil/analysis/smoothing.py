@@ -217,7 +217,7 @@ def _with_vagueness(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
         vagueness = np.interp(jump, _JUMPS, (0, 1)) * np.interp(score, _SURE, (1, 0.45))
         # An uncertain shape with neither head nor limbs may be anything, however steady it is.
         # So may one that has room for a head in the frame: it is mostly several people.
-        in_view = np.mean([_has_headroom(each, keyframe.grid[1]) for each in track] or 0)
+        in_view = float(np.mean([_has_headroom(each, keyframe.grid[1]) for each in track] or 0))
         vagueness = max(vagueness, _BARE * bare * np.interp(score, _SURE, (1, in_view)))
         detections.append(replace(person, vagueness=round(float(vagueness), 2)))
     return replace(keyframe, detections=tuple(detections))
