@@ -33,13 +33,13 @@ def tracks(keyframes: list[Keyframe]) -> list[list[int]]:
     return [[one.track for one in each.detections] for each in keyframes]
 
 
-def test_somebody_who_passes_a_pole_stays_whole_and_is_not_shown_meanwhile() -> None:
+def test_somebody_who_passes_a_pole_stays_whole_and_is_not_shown_from_then_on() -> None:
     keyframes, summaries = shot([body(1)], halves(), halves(), [body(2)], [body(1)]), dict[int, Summary]()
     keyframes = [*summarise(rejoined(keyframes, Tuning()), summaries, Tuning())]
     assert tracks(keyframes) == [[1]] * 5
     people = [each.detections[0] for each in keyed(keyframes, resolve(summaries, Tuning()), Tuning())]
     assert [each.silhouette.sum() for each in people] == [6000] * 5
-    assert [each.is_recognised for each in people] == [True, False, False, False, True]
+    assert [each.is_recognised for each in people] == [True, False, False, False, False]
 
 
 @pytest.mark.parametrize(
@@ -60,6 +60,15 @@ def test_the_fingers_of_a_piece_stay_covered() -> None:
     piece = replace(halves()[1], keypoints=person(group=HANDS[0], size=120).keypoints)
     (joined,) = [*rejoined(shot([body(1)], [halves()[0], piece], [body(2)]), Tuning())][1].detections
     assert joined.within((49, 160, 51, 165)).all()
+
+
+@pytest.mark.parametrize("track", [2, 3])
+@pytest.mark.parametrize("others", [[], [body(2, left=130)]])
+def test_the_doubt_outlasts_a_dropout(track: int, others: list[Detection]) -> None:
+    keyframes = shot([body(1), *others], [body(1)], halves(), [body(2)], [], [body(track)])
+    keyframes = [*summarise(rejoined(keyframes, Tuning()), summaries := dict[int, Summary](), Tuning())]
+    *_, last = keyed(keyframes, resolve(summaries, Tuning()), Tuning())
+    assert not last.detections[0].is_recognised
 
 
 def test_no_track_is_given_to_two_at_once() -> None:

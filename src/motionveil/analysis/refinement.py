@@ -57,6 +57,7 @@ class Summary:
     belonging: int = 0  # how much more often it is a piece of somebody else than not, see `with_pieces`
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
     turns: tuple[int, ...] = ()  # pieces that lie within it; they may be a stranger in the same clothes
+    doubted: float = np.inf  # the time from which all of it may be, see `rejoined`
     number: int = 0  # see `Detection.number`
 
     @property
@@ -112,6 +113,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += (handedness := _handedness(each))
             summary.weighted_handedness += handedness * float(each.silhouette.sum() ** 0.5)
+            summary.doubted = min(summary.doubted, np.inf if each.is_recognised else keyframe.time)
             summary.belonging += 1 if each.is_glimpse else -1
             summary.has_landmarks |= each.keypoints is not None or each.head is not None
             if each.colours is not None:
@@ -163,6 +165,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.occluded |= piece.occluded
         track.handedness += piece.handedness
         track.weighted_handedness += piece.weighted_handedness
+        track.doubted = min(track.doubted, piece.doubted)
         track.belonging += piece.belonging
         track.has_landmarks |= piece.has_landmarks
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
@@ -252,7 +255,8 @@ def keyed(keyframes: Iterable[Keyframe], summaries: Mapping[int, Summary], tunin
             replace(
                 each,
                 track=first[summaries[each.track]],
-                is_recognised=each.is_recognised and each.track not in summaries[each.track].turns,
+                is_recognised=keyframe.time < summaries[each.track].doubted
+                and each.track not in summaries[each.track].turns,
                 is_glimpse=False,  # the whole track has decided that
             )
             for each in keyframe.detections

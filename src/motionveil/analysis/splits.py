@@ -11,7 +11,7 @@ from itertools import permutations
 
 from ..scene.context import with_context
 from ..scene.scene import Detection, Keyframe, intersection, united
-from .plausibility import with_covered, with_former_head
+from .plausibility import with_covered
 from .tracking import similarity
 from .tuning import INSTANT, Tuning
 
@@ -21,31 +21,34 @@ _GROWTH = 1.6  # factor by which the area of somebody may change meanwhile
 def rejoined(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
     """Yield tracked keyframes in which such people are whole, and keep their tracks.
 
-    What is joined is not recognised, and thus never shown: it may be a stranger in the same clothes.
+    From then on, neither track is recognised, and thus shown: one may be a stranger in the same clothes.
     """
     heirs = dict[int, int]()  # the tracks that have taken over, and from which
+    doubted = set[int]()
     for keyframe, near in with_context(keyframes, tuning.patience):
         found, handovers = {each.track: each for each in keyframe.detections}, dict[int, int]()
         for main, piece in permutations(keyframe.detections, 2):
             is_free = found.get(main.track) is main and found.get(piece.track) is piece
             if is_free and (tracks := _handover(main, piece, keyframe, near, tuning)):
                 first, last = tracks
-                found[first] = replace(_joined(main, piece, keyframe.grid), is_recognised=False)
+                found[first] = _joined(main, piece, keyframe.grid)
+                doubted.update(tracks)
                 handovers[last] = heirs.get(first, first)
                 del found[last]
         names = {key: key for key in found}
         for new, old in [*heirs.items()]:
             if new in found and old not in names.values():
-                names[new], found[new] = old, replace(found[new], is_recognised=False)
+                names[new] = old
             elif new not in handovers:  # from here on, it may be anybody
                 del heirs[new]
-        yield replace(keyframe, detections=tuple(replace(each, track=names[key]) for key, each in found.items()))
+        named = (replace(each, track=names[key], is_recognised=key not in doubted) for key, each in found.items())
+        yield replace(keyframe, detections=tuple(named))
         heirs |= handovers
 
 
 def _joined(main: Detection, piece: Detection, grid: tuple[int, int]) -> Detection:
     """Both as one. The fingers of the piece stay covered, and so do the landmarks that it has given up."""
-    both = with_former_head(united(main, piece), piece.former_head, grid)
+    both = with_covered(united(main, piece), None, piece.former_head, grid)
     for pose in piece.poses:
         both = with_covered(both, pose, None, grid)
     return both
