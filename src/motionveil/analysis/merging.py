@@ -52,7 +52,7 @@ def separated(
                 pair = divided_by_place(expected[key], found, expected, tuning)
                 pair = pair or _side_by_side(expected[key], found, expected, tuning, keyframe.grid)
                 pair = _parted(expected[key], *pair.values()) if backwards and pair else pair
-                # A mere shape that does not soon come out again was mostly a leg or a coat, and would tear its host apart.
+                # A mere shape that does not soon return was mostly a leg or a coat, and would tear its host apart.
                 is_guess = key not in proven and not returns(key, keyframe.time)
                 if pair and key not in fragments and (is_guess or _is_sliver(before[key], *pair.values())):
                     pair[key] = replace(pair[key], is_glimpse=True)
