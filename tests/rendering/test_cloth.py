@@ -28,6 +28,13 @@ def test_a_waist_moves_with_the_body_at_once_and_with_its_parts_slowly() -> None
     assert cloth.waist.middle.imag == pytest.approx(20, abs=1)
 
 
+@pytest.mark.parametrize(("legs", "least", "most"), [(4, 0, 0), (9, 2, 8), (15, 10, 15)])
+def test_a_strip_of_trousers_is_narrower_rather_than_faint(legs: int, least: int, most: int) -> None:
+    red, _, blue = picture_of(dressed(100 - legs).parts)[:99, 15].T.astype(int)
+    assert least <= (blue > 3 * red).sum() <= most
+    assert (np.minimum(red, blue) > 0.3 * np.maximum(red, blue)).sum() <= 2
+
+
 def test_a_leg_that_is_raised_above_the_waist_wears_trousers() -> None:
     parts = np.zeros((100, 70), np.uint8)
     parts[:, :30], parts[:75, 55:], parts[60:75, 30:] = dressed(50).parts, LEG, LEG

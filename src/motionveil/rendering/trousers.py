@@ -14,6 +14,7 @@ from .cloth import Waist
 from .layers import Colour, Stroke, Window, blurred
 
 _BOTH = 0.25, 0.95  # shares of legs in a silhouette between which the parts tell trousers from the top
+_SLIGHT = 0.05, 0.12  # shares of either between which it comes to be drawn in full
 # Lengths are relative to the root of the area of a silhouette. Limits come in pairs, so that nothing appears at once.
 _STANDING = 1.55, 1.8  # height between which somebody ceases to sit or crouch
 _CUT = 0.3, 0.8  # length along a side of the frame between which the second leg comes to be taken as beyond it
@@ -35,14 +36,14 @@ def add_trousers(
 ) -> None:
     """Paint a top and trousers into a picture (h, w, 3), given the masks (h, w) of legs and of a whole silhouette."""
     share, sigma = waist.share, 0.05 * _size(whole)
-    # A small share of either is mostly an error. Its colour fades, so that nothing appears at once.
-    upper, lower = (
-        [np.interp(share, limits, pair) for pair in zip(*clothes, strict=True)] for limits in ((0.8, 0.95), (0.05, 0.2))
-    )
-    colours[:] = upper
-    if 0.05 < share < 0.95:
-        down = 2 * max(window.shape) / window.scale * direction(waist.axis)
-        window.fill(colours, [waist.middle + down * each for each in (-1j, 1j, 1 + 1j, 1 - 1j)], lower)
+    # A small share of either is mostly an error. It shrinks rather than fades, which would give a third colour.
+    lower = float(np.interp(share, (*_SLIGHT, *np.subtract(1, _SLIGHT[::-1])), (0, _SLIGHT[1], 1 - _SLIGHT[1], 1)))
+    colours[:] = clothes[lower == 1]
+    if 0 < lower < 1 and (is_inside := whole > 127).any():
+        (x, y), down = window.offsets(0), direction(waist.axis)
+        depths = x * np.float32(down.real) + y * np.float32(down.imag)
+        shares = (0.5 + (depths - np.float32(np.quantile(depths[is_inside], 1 - lower))) * window.scale).clip(0, 1)
+        cv2.blendLinear(np.full_like(colours, clothes[1]), colours, shares, 1 - shares, colours)
     if _BOTH[0] < share < _BOTH[1]:  # a leg that is raised or hangs down crosses a straight waist
         shares = blurred(legs, sigma) / (blurred(whole, sigma) + np.float32(1))
         shares = (4 * shares - 2.6).clip(0, 1) * np.float32(np.interp(share, (_BOTH[0], 0.45), (0, 1)))
