@@ -46,6 +46,7 @@ from .plausibility import has_face
 from .poses import SecondLook
 from .poses.crossing import with_own_arms
 from .poses.fusion import Fusion
+from .poses.hands import with_exact_hands
 from .poses.truncation import Continuation
 from .propagation import Propagation
 from .refinement import Summary, doubts_of, gap_at, keyed, numbered, resolve, summarise, tracks_of
@@ -105,7 +106,7 @@ class Analyser:
             finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
-            yield fused(posed, finder)
+            yield with_exact_hands(fused(posed, finder), finder)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)

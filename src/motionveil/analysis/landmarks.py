@@ -187,6 +187,11 @@ class Finder:
         x, y = square.matrix(size) @ [x, y, np.ones_like(x)]
         return pose._replace(joints=np.column_stack([x, y, depth * square.side / size, seen]).astype(np.float32))
 
+    def hand_again(self, last: Float32Array) -> tuple[Float32Array, float]:
+        """The keypoints (21, 4) of a hand near others, and its confidence. See `LandmarkEstimator.hand_again`."""
+        points, confidence = self.estimator.hand_again(self.image, (last[:, :2] + 0.5) * self.scale - 0.5)
+        return np.insert(self._reduced(points), 2, last[:, 2], axis=1), confidence
+
     def faces(self, people: Sequence[Detection]) -> list[Float32Array]:
         """The landmarks (468, 3) of each large face."""
         size = np.array(self.image.shape[1::-1], np.float32)

@@ -13,6 +13,8 @@ from .engine import FileSource, InferenceNetwork, load_network
 from .weights import ASSETS
 
 POSE_PIXELS = 256  # along a side of what the pose network sees
+_HAND_PIXELS = 224
+_INNER = np.array([0, 1, 2, 3, 5, 6, 9, 10, 13, 14, 17, 18])  # the landmarks of a hand that hardly move as it closes
 EYES = (33, 145, 133, 159), (263, 374, 362, 386)
 """The landmarks of the right and the left eye in a face: outer corner, lower lid, inner corner and upper lid."""
 
@@ -30,10 +32,10 @@ class Square(NamedTuple):
         turn = np.array([[across, -down], [down, across]])
         return np.column_stack([turn, self.centre - turn.sum(1) * (size - 1) / 2]).astype(np.float32)
 
-    def crop(self, image: UInt8Array, size: int) -> UInt8Array:
-        """What it shows of an image (H, W, C), upright and with so many pixels a side; 0 beyond the image."""
+    def crop(self, image: UInt8Array, size: int, border: int = cv2.BORDER_CONSTANT) -> UInt8Array:
+        """What it shows of an image (H, W, C), upright and with so many pixels a side; by default 0 beyond it."""
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-        return np.asarray(cv2.warpAffine(image, self.matrix(size), (size, size), flags=flags))
+        return np.asarray(cv2.warpAffine(image, self.matrix(size), (size, size), flags=flags, borderMode=border))
 
     def distance(self, other: Square) -> float:
         """How far its corners are from those of another square at most, relative to its side."""
@@ -79,8 +81,19 @@ class LandmarkEstimator:
 
     def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
         """The landmarks (21, 3) of a hand as x, y and depth in pixels, and the confidence from 0 to 1."""
-        raw, confidence = self._hand(_crop(image, square, 224))
-        return _placed(raw.reshape(-1, 3), square, 224), confidence.item()
+        return self._hand_in(_crop(image, square, _HAND_PIXELS), square)
+
+    def hand_again(self, image: UInt8Array, last: Float32Array) -> tuple[Float32Array, float]:
+        """Like `hand`, near landmarks (21, 2 or more), and as MediaPipe tracks a hand (Zhang et al., 2020).
+
+        Its square is too tight to search with. In a wider one, or beside black, a hand comes out too large.
+        """
+        square = _square_of_palm(last)
+        return self._hand_in(_crop(image, square, _HAND_PIXELS, cv2.BORDER_REPLICATE), square)
+
+    def _hand_in(self, crop: Float32Array, square: Square) -> tuple[Float32Array, float]:
+        raw, confidence = self._hand(crop)
+        return _placed(raw.reshape(-1, 3), square, _HAND_PIXELS), confidence.item()
 
     def palms(self, image: UInt8Array, square: Square) -> list[Square]:
         """The squares for `hand` of the hands that are at least about a tenth as large as a square."""
@@ -154,8 +167,18 @@ class LandmarkEstimator:
         return load_network(ASSETS / "iris_landmark.tflite")
 
 
-def _crop(image: UInt8Array, square: Square, size: int) -> Float32Array:
-    return square.crop(image, size)[None].astype(np.float32) / np.float32(255)
+def _crop(image: UInt8Array, square: Square, size: int, border: int = cv2.BORDER_CONSTANT) -> Float32Array:
+    return square.crop(image, size, border)[None].astype(np.float32) / np.float32(255)
+
+
+def _square_of_palm(hand: Float32Array) -> Square:
+    """Twice the upright box around a hand (21, 2 or more) without its outer joints, a little towards the fingers."""
+    points = hand[:, :2] @ (1, 1j)
+    angle = float(np.angle(1j * (points[[5, 9, 9, 13]].mean() - points[0])))
+    upright = points[_INNER] * np.exp(-1j * angle)
+    low, high = (complex(each(upright.real), each(upright.imag)) for each in (np.min, np.max))
+    centre, size = ((low + high) / 2 - 0.1j * (high - low).imag) * np.exp(1j * angle), high - low
+    return Square(np.array([centre.real, centre.imag], np.float32), 2 * max(size.real, size.imag, 1), angle)
 
 
 def _on_peaks(points: Float32Array, heatmaps: Float32Array) -> Float32Array:

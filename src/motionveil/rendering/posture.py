@@ -11,7 +11,9 @@ from .._core.types import BODY_PARTS, Float32Array, Silhouette
 from ..scene.keypoints import (
     ANKLE,
     BODY,
+    CLEAR,
     ELBOW,
+    FAINT,
     HANDS,
     HEEL,
     HIP,
@@ -125,7 +127,9 @@ class Posture(NamedTuple):
 def posture_of(person: Silhouette, head: Head | None, others: Sequence[Head]) -> Posture:
     """The posture of somebody with this head."""
     keypoints = np.zeros((len(KEYPOINTS), 4), np.float32) if person.keypoints is None else person.keypoints
-    order = sorted((0, 1), key=lambda side: -keypoints[[WRIST + side, KNEE + side], 3].sum())
+    # The depths of knees that are out of view are noise, by which two hands would pass through each other.
+    shown = float(np.interp(keypoints[KNEE:ANKLE, 2].max(), (FAINT, CLEAR), (0, 1)))
+    order = sorted((0, 1), key=lambda side: -keypoints[WRIST + side, 3] - shown * keypoints[KNEE + side, 3])
     sides, reach = [_side(keypoints, side) for side in order], reach_of(keypoints)
     if all(each.seen < 3 for each in sides):  # without any foot, the pose network makes up knees
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]

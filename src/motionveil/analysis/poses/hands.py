@@ -1,0 +1,58 @@
+"""Hands are found in wide squares, which forgive a poor guess. Their fingers are then measured in tight ones."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from ..._core.types import Float32Array
+from ...scene.keypoints import HANDS, HIP, INDEX, VISIBLE, WRIST, reach_of, size_of_hand
+from ...scene.scene import Detection, Keyframe
+from ..landmarks import Finder, is_same_hand
+
+_LOOKS = 3  # at most, for one hand
+_SURE = 0.8  # least confidence of a look
+_SETTLED = 0.1  # mean move of the landmarks, in palms, after which no further look is taken
+_TOUCHING, _LEAD = 0.6, 0.5  # upper arms up to which two hands overlap, and by which one is then put in front
+_CLEARER = 3.0  # factor by which the network's doubt about that one is smaller
+
+
+def with_exact_hands(keyframe: Keyframe, finder: Finder) -> Keyframe:
+    """A keyframe with the same hands, whose landmarks and depths are more exact."""
+    hands = [hand for each in keyframe.detections for hand in each.hands]
+
+    def measured(person: Detection) -> Detection:
+        keypoints, doubts = np.array(person.keypoints), [1.0, 1.0]
+        for side, group in enumerate(HANDS):
+            if keypoints[group].any():
+                others = [each for each in hands if not is_same_hand(each, keypoints[group])]
+                keypoints[group], doubts[side] = _settled(keypoints[group], others, finder)
+        return replace(person, keypoints=_ordered(keypoints, doubts))
+
+    return replace(keyframe, detections=tuple(measured(each) if each.hands else each for each in keyframe.detections))
+
+
+def _settled(found: Float32Array, others: Sequence[Float32Array], finder: Finder) -> tuple[Float32Array, float]:
+    """A hand (21, 4) after further looks, unless these lose it or slip onto another; and 1 minus its confidence."""
+    hand, doubt = found, 1 - _SURE
+    for _ in range(_LOOKS):
+        new, confidence = finder.hand_again(hand)
+        if confidence < _SURE or not is_same_hand(new, found) or any(is_same_hand(new, each) for each in others):
+            break
+        step, hand, doubt = np.hypot(*(new - hand)[:, :2].T).mean(), new, 1 - confidence
+        if step < _SETTLED * size_of_hand(hand):
+            break
+    return hand, doubt
+
+
+def _ordered(keypoints: Float32Array, doubts: Sequence[float]) -> Float32Array:
+    """Keypoints (64, 4) in which the clearer of two hands that overlap is the nearer. The pose network cannot tell."""
+    front, reach = int(np.argmin(doubts)), reach_of(keypoints)
+    are_seen = keypoints[WRIST : WRIST + 2, 2].min() >= VISIBLE
+    overlap = np.hypot(*(keypoints[INDEX] - keypoints[INDEX + 1])[:2]) < _TOUCHING * reach
+    if are_seen and overlap and _CLEARER * min(doubts) < max(doubts):
+        keypoints, lag = keypoints.copy(), keypoints[WRIST + front, 3] - keypoints[WRIST + 1 - front, 3]
+        keypoints[WRIST + front : HIP : 2, 3] -= max(0, lag + _LEAD * reach)
+    return keypoints
