@@ -8,6 +8,7 @@ import pytest
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.poses.hands import with_exact_hands
+from motionveil.analysis.sightings import Sighted, with_steady_depths
 from motionveil.networks.landmarks import LandmarkEstimator, Square, _square_of_palm
 from motionveil.rendering.posture import posture_of
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, HIP, KEYPOINTS, KNEE, WRIST
@@ -50,6 +51,14 @@ def with_hands(*places: float) -> Float32Array:
     return keypoints
 
 
+def signer(right: float) -> Float32Array:
+    """Somebody whose left hand is at 84. The pose network takes their right hand for the nearer."""
+    keypoints = with_hands(84, right)
+    keypoints[BODY] = np.array(walker().keypoints)[BODY]
+    keypoints[WRIST:HIP:2], keypoints[WRIST + 1 : HIP : 2] = (94, 90, 1, 0), (right - 8, 90, 1, -30)
+    return keypoints
+
+
 @pytest.mark.parametrize("angle", [0, 1.0, -2.5])
 def test_the_square_turns_with_a_hand_and_stays_as_it_closes(angle: float) -> None:
     hand, fist = hand_at(0, 0), hand_at(0, 0)
@@ -86,10 +95,14 @@ def test_a_hand_does_not_slip_onto_the_one_that_it_touches() -> None:
     ids=["clearer", "as clear", "apart"],
 )
 def test_the_clearer_of_two_hands_that_overlap_is_in_front(other: float, confidence: float, nearer: int) -> None:
-    keypoints = with_hands(84, other)
-    keypoints[BODY] = np.array(walker().keypoints)[BODY]
-    keypoints[WRIST:HIP:2], keypoints[WRIST + 1 : HIP : 2] = (94, 90, 1, 0), (other - 8, 90, 1, -30)
-    assert measured(keypoints, {84: 0.995, other: confidence})[WRIST : WRIST + 2, 3].argmin() == nearer
+    assert measured(signer(other), {84: 0.995, other: confidence})[WRIST : WRIST + 2, 3].argmin() == nearer
+
+
+def test_hands_are_in_order_from_the_moment_they_meet() -> None:
+    apart, together = signer(170), measured(signer(104), {84: 0.995, 104: 0.9})
+    track = [Sighted(step / 10, 0.1, apart if step < 0 else together) for step in range(-5, 6)]
+    steady = with_steady_depths(replace(walker(), keypoints=together), track)
+    assert np.array(steady.keypoints)[WRIST : WRIST + 2, 3].argmin() == 0
 
 
 @pytest.mark.parametrize(("seen", "nearer"), [(0.0, 0), (1.0, 1)])

@@ -9,11 +9,12 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import BODY, ELBOW, VISIBLE, WRIST, reach_of, with_sides_of
+from ..scene.keypoints import BODY, ELBOW, HIP, VISIBLE, WRIST, hands_overlap, reach_of, with_sides_of
 from ..scene.scene import Detection, Keyframe
 
 _SPAN = 0.2  # longest time for which a sighting stands, in seconds
 _DEPTH_SECONDS = 0.25  # standard deviation of the Gaussian over which depths are averaged
+_CONTACT = 10  # weight of the depths of hands that overlap; only then does the picture show their order
 
 
 class Sighted(NamedTuple):
@@ -47,7 +48,9 @@ def with_steady_depths(person: Detection, track: Sequence[Sighted]) -> Detection
     keypoints, poses = np.array(person.keypoints), [each.keypoints for each in track]
     depths = [(each[BODY, 3] - each[:ELBOW, 3].mean()) / reach_of(each) for each in poses]
     weights = [each.seconds * np.exp(-0.5 * (each.time / _DEPTH_SECONDS) ** 2) for each in track]
-    keypoints[BODY, 3] = keypoints[:ELBOW, 3].mean() + reach_of(keypoints) * np.average(depths, 0, weights)
+    shares = np.outer(weights, np.ones(BODY.stop))
+    shares[[*map(hands_overlap, poses)], WRIST:HIP] *= _CONTACT
+    keypoints[BODY, 3] = keypoints[:ELBOW, 3].mean() + reach_of(keypoints) * np.average(depths, 0, shares)
     elbows = ELBOW + np.flatnonzero(keypoints[WRIST : WRIST + 2, 2] < VISIBLE)
     keypoints[elbows, 2] = np.average([each[:, 2] for each in poses], 0, weights)[elbows] * (keypoints[elbows, 2] > 0)
     return replace(person, keypoints=keypoints)

@@ -87,6 +87,12 @@ def size_of_hand(hand: Float32Array) -> float:
     return float(max(np.linalg.norm(hand[a, :2] - hand[b, :2]) * factor for a, b, factor in sides))
 
 
+def hands_overlap(keypoints: Float32Array) -> bool:
+    """Whether both wrists of keypoints (64, 4) are seen, with their hands in one place and the fingers of either."""
+    are_seen = keypoints[WRIST : WRIST + 2, 2].min() >= VISIBLE and keypoints[BODY.stop :].any()
+    return bool(are_seen and np.hypot(*(keypoints[INDEX] - keypoints[INDEX + 1])[:2]) < 0.6 * reach_of(keypoints))
+
+
 def mirrored(keypoints: Float32Array) -> Float32Array:
     """Keypoints (64, 4) with left and right exchanged."""
     return np.concatenate([keypoints[np.arange(BODY.stop) ^ 1], keypoints[HANDS[1]], keypoints[HANDS[0]]])

@@ -8,14 +8,14 @@ from dataclasses import replace
 import numpy as np
 
 from ..._core.types import Float32Array
-from ...scene.keypoints import HANDS, HIP, INDEX, VISIBLE, WRIST, reach_of, size_of_hand
+from ...scene.keypoints import HANDS, HIP, WRIST, hands_overlap, reach_of, size_of_hand
 from ...scene.scene import Detection, Keyframe
 from ..landmarks import Finder, is_same_hand
 
 _LOOKS = 3  # at most, for one hand
 _SURE = 0.8  # least confidence of a look
 _SETTLED = 0.1  # mean move of the landmarks, in palms, after which no further look is taken
-_TOUCHING, _LEAD = 0.6, 0.5  # upper arms up to which two hands overlap, and by which one is then put in front
+_LEAD = 0.5  # upper arms by which one of two hands that overlap is put in front
 _CLEARER = 3.0  # factor by which the network's doubt about that one is smaller
 
 
@@ -49,10 +49,8 @@ def _settled(found: Float32Array, others: Sequence[Float32Array], finder: Finder
 
 def _ordered(keypoints: Float32Array, doubts: Sequence[float]) -> Float32Array:
     """Keypoints (64, 4) in which the clearer of two hands that overlap is the nearer. The pose network cannot tell."""
-    front, reach = int(np.argmin(doubts)), reach_of(keypoints)
-    are_seen = keypoints[WRIST : WRIST + 2, 2].min() >= VISIBLE
-    overlap = np.hypot(*(keypoints[INDEX] - keypoints[INDEX + 1])[:2]) < _TOUCHING * reach
-    if are_seen and overlap and _CLEARER * min(doubts) < max(doubts):
+    if hands_overlap(keypoints) and _CLEARER * min(doubts) < max(doubts):
+        front = int(np.argmin(doubts))
         keypoints, lag = keypoints.copy(), keypoints[WRIST + front, 3] - keypoints[WRIST + 1 - front, 3]
-        keypoints[WRIST + front : HIP : 2, 3] -= max(0, lag + _LEAD * reach)
+        keypoints[WRIST + front : HIP : 2, 3] -= max(0, lag + _LEAD * reach_of(keypoints))
     return keypoints
