@@ -119,7 +119,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         shape = _without_head(shape, part(HEAD), head, pose, window, person.grid)
     if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         if not is_lone_hand(person):  # the parts take a dark sleeve for a leg
-            add_trousers(colours, part([_LEG]), whole, cloth.waist, window, outfit[:2])
+            add_trousers(colours, part([_LEG]), window.paint(whole.copy(), least), cloth.waist, window, outfit[:2])
         if head is not None:  # the parts take a dark shoulder for a leg
             chest = head.radius * float(np.interp(cloth.waist.spine.imag, (0, 0.6), _CHEST))
             window.paint(colours, [Stroke([complex(head.x, head.y)] * 2, [chest] * 2, outfit.top)])

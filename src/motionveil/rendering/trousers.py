@@ -38,12 +38,13 @@ def add_trousers(
     share, sigma = waist.share, 0.05 * _size(whole)
     # A small share of either is mostly an error. It shrinks rather than fades, which would give a third colour.
     lower = float(np.interp(share, (*_SLIGHT, *np.subtract(1, _SLIGHT[::-1])), (0, _SLIGHT[1], 1 - _SLIGHT[1], 1)))
-    colours[:] = clothes[lower == 1]
+    colours[:] = clothes[lower > 0.5]
     if 0 < lower < 1 and (is_inside := whole > 127).any():
         (x, y), down = window.offsets(0), direction(waist.axis)
         depths = x * np.float32(down.real) + y * np.float32(down.imag)
         shares = (0.5 + (depths - np.float32(np.quantile(depths[is_inside], 1 - lower))) * window.scale).clip(0, 1)
-        cv2.blendLinear(np.full_like(colours, clothes[1]), colours, shares, 1 - shares, colours)
+        top, trousers = (np.full_like(colours, each) for each in clothes)
+        cv2.blendLinear(trousers, top, shares, 1 - shares, colours)
     if _BOTH[0] < share < _BOTH[1]:  # a leg that is raised or hangs down crosses a straight waist
         shares = blurred(legs, sigma) / (blurred(whole, sigma) + np.float32(1))
         shares = (4 * shares - 2.6).clip(0, 1) * np.float32(np.interp(share, (_BOTH[0], 0.45), (0, 1)))
