@@ -12,7 +12,7 @@ from motionveil.analysis.sightings import Sighted, with_steady_depths
 from motionveil.networks.landmarks import LandmarkEstimator, Square, _square_of_palm
 from motionveil.rendering.posture import posture_of
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, HIP, KEYPOINTS, KNEE, WRIST
-from motionveil.scene.scene import Keyframe
+from motionveil.scene.scene import Detection, Keyframe, whole
 
 from ..rendering.test_parts import silhouette_of
 from .test_persistence import walker
@@ -38,10 +38,14 @@ class Knowing(LandmarkEstimator):
         return hand_at(x)[:, [0, 1, 3]], self.hands[x]
 
 
-def measured(keypoints: Float32Array, truth: dict[float, float]) -> Float32Array:
+def looked_at(keypoints: Float32Array, truth: dict[float, float]) -> Detection:
     keyframe = Keyframe(0, (0.0,), None, np.zeros(GRID, bool), (replace(walker(), keypoints=keypoints),))
     finder = Finder(Knowing(truth), np.zeros((*GRID, 3), np.uint8), 1.0, GRID)
-    return np.array(with_exact_hands(keyframe, finder).detections[0].keypoints)
+    return with_exact_hands(keyframe, finder).detections[0]
+
+
+def measured(keypoints: Float32Array, truth: dict[float, float]) -> Float32Array:
+    return np.array(looked_at(keypoints, truth).keypoints)
 
 
 def with_hands(*places: float) -> Float32Array:
@@ -83,6 +87,18 @@ def test_a_hand_at_the_edge_of_the_frame_is_not_shown_beside_black() -> None:
 )
 def test_a_hand_is_corrected_but_never_dropped(truth: dict[float, float], expected: float) -> None:
     assert np.allclose(measured(with_hands(100), truth), with_hands(expected))
+
+
+@pytest.mark.parametrize(("truth", "is_kept"), [(178, True), (171, False)], ids=["moved", "in place"])
+def test_the_former_place_of_a_thumb_stays_covered(truth: float, is_kept: bool) -> None:
+    person, (x, y) = looked_at(with_hands(170), {truth: 0.99}), hand_at(170)[4, :2].astype(int)
+    assert bool(person.within(whole(GRID))[y, x]) == is_kept
+    assert any(np.array_equal(each, with_hands(170)) for each in person.poses) == is_kept
+
+
+def test_the_network_works_in_pixels_and_the_scene_in_cells() -> None:
+    finder = Finder(Knowing({50: 0.9, 100: 0.9}), np.zeros((400, 400, 3), np.uint8), 2.0, GRID)
+    assert np.allclose(finder.hand_again(hand_at(51))[0][:, :2], hand_at(100)[:, :2] / 2 - 0.25)
 
 
 def test_a_hand_does_not_slip_onto_the_one_that_it_touches() -> None:

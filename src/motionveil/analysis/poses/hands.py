@@ -8,13 +8,15 @@ from dataclasses import replace
 import numpy as np
 
 from ..._core.types import Float32Array
-from ...scene.keypoints import HANDS, HIP, WRIST, hands_overlap, reach_of, size_of_hand
+from ...scene.keypoints import BODY, HANDS, HIP, WRIST, hands_overlap, reach_of, size_of_hand
 from ...scene.scene import Detection, Keyframe
 from ..landmarks import Finder, is_same_hand
+from ..plausibility import with_covered
 
 _LOOKS = 3  # at most, for one hand
 _SURE = 0.8  # least confidence of a look
 _SETTLED = 0.1  # mean move of the landmarks, in palms, after which no further look is taken
+_LITTLE = 0.1  # palms by which a finger may move; half the radius of its cover
 _LEAD = 0.5  # upper arms by which one of two hands that overlap is put in front
 _CLEARER = 3.0  # factor by which the network's doubt about that one is smaller
 
@@ -29,7 +31,7 @@ def with_exact_hands(keyframe: Keyframe, finder: Finder) -> Keyframe:
             if keypoints[group].any():
                 others = [each for each in hands if not is_same_hand(each, keypoints[group])]
                 keypoints[group], doubts[side] = _settled(keypoints[group], others, finder)
-        return replace(person, keypoints=_ordered(keypoints, doubts))
+        return replace(_with_former_fingers(person, keypoints, finder.grid), keypoints=_ordered(keypoints, doubts))
 
     return replace(keyframe, detections=tuple(measured(each) if each.hands else each for each in keyframe.detections))
 
@@ -45,6 +47,15 @@ def _settled(found: Float32Array, others: Sequence[Float32Array], finder: Finder
         if step < _SETTLED * size_of_hand(hand):
             break
     return hand, doubt
+
+
+def _with_former_fingers(person: Detection, keypoints: Float32Array, grid: tuple[int, int]) -> Detection:
+    """Somebody whose fingers stay covered if new keypoints (64, 4) move any. A blurred thumb may be in both places."""
+    former = np.array(person.keypoints)
+    if all(abs(keypoints - former)[each, :2].max() <= _LITTLE * size_of_hand(former[each]) for each in HANDS):
+        return person
+    former[BODY] = 0
+    return with_covered(person, former, None, grid)
 
 
 def _ordered(keypoints: Float32Array, doubts: Sequence[float]) -> Float32Array:
