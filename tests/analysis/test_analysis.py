@@ -134,7 +134,7 @@ def test_somebody_who_merges_with_a_kept_person_stays_covered() -> None:
 
 def test_people_who_touch_keep_a_silhouette_each() -> None:
     frames = film(50, (RED, lambda t: min(60 + 2 * t, 100)), (BLUE, lambda t: 120))
-    people = next(scene_of(frames).keyframes(backwards=True)).detections
+    people = next(scene_of(frames, ColourFinder(has_heads=True)).keyframes(backwards=True)).detections
     columns = {each.number: each.left + np.flatnonzero(each.silhouette.any(0)).mean() for each in people}
     assert columns == pytest.approx({1: 110, 2: 130}, abs=3)
 
