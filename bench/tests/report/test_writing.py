@@ -217,7 +217,10 @@ def test_few_rows_are_enough(names: tuple[str, ...], tmp_path: Path, monkeypatch
         write_report([row for row in found if row.task == task], tmp_path / "report")
 
 
-def test_the_command(few: list[Row], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_command(
+    few: list[Row], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO", "motionveil")  # as the root command would
     monkeypatch.setattr(writing, "draw", _no_drawing)
     append_rows(tmp_path / "one.jsonl", few[:20])
     append_rows(tmp_path / "two.jsonl", few[20:])
