@@ -1,6 +1,5 @@
-"""Exact outlines, and the division of people who have merged."""
+"""Exact outlines."""
 
-from dataclasses import replace
 from pathlib import Path
 
 import cv2
@@ -11,13 +10,11 @@ from scripts.fidelity import frames_at, references_of
 from motionveil import imaging
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.contours import Outliner, outlined, redrawn
-from motionveil.analysis.landmarks import Finder, with_colours
-from motionveil.analysis.propagation import Propagation
-from motionveil.analysis.tuning import Tuning
+from motionveil.analysis.landmarks import Finder
 from motionveil.networks.dinov2 import PersonClassifier, PersonMaps
 from motionveil.networks.landmarks import LandmarkEstimator
-from motionveil.scene.keypoints import HANDS, KEYPOINTS, Head
-from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, union, united, whole
+from motionveil.scene.keypoints import Head
+from motionveil.scene.scene import FRINGE, HEAD, Detection, cropped, whole
 
 GRID = 200, 200
 LEG = 1 + BODY_PARTS.index("leg")
@@ -88,50 +85,3 @@ def test_the_network_restores_the_limbs_of_distant_players(data_dir: Path) -> No
         assert rough is not None
         gains.append(iou(redrawn(rough, [], network, finder).silhouette_in(box), true) - iou(blob, true))
     assert np.mean(gains) > 0.05
-
-
-def after_meeting(
-    merged: Detection, finder: Finder, colour: tuple[int, int, int] = BLUE, probability: float = 0.9
-) -> tuple[Detection, ...]:
-    """Somebody in red at column 50 and somebody at 90 are then detected as one. Flow has not followed them."""
-    propagated, unchanged = Propagation(outliner(probability), Tuning()), np.zeros(GRID, bool)
-    before = finder_of((one := person(50, width=36), RED), (two := person(90), colour))
-    people = tuple(with_colours(each, before.picture) for each in (one, two))
-    propagated(Keyframe(0, (0.0,), None, unchanged, people), before)
-    flows, merged = np.zeros((1, 25, 25, 2), np.float32), with_colours(merged, finder.picture)
-    return propagated(Keyframe(1, (0.2,), flows, unchanged, (merged,)), finder).detections
-
-
-def test_people_are_divided_where_their_colours_meet_and_no_cell_loses_its_owner() -> None:
-    one, two = person(34, width=36), person(70)
-    host, found = after_meeting(merged := united(one, two), finder_of((one, RED), (two, BLUE)))
-    assert (host.track, found.track) == (1, 2)
-    assert min(iou(mask_of(host), mask_of(one)), iou(mask_of(found), mask_of(two))) > 0.88
-    assert union([host], GRID)[mask_of(merged)].all()
-
-
-def test_those_who_have_kept_their_places_are_left_to_refinement() -> None:
-    one, two = person(52, width=36), person(88)
-    assert len(after_meeting(united(one, two), finder_of((one, RED), (two, BLUE)))) == 1
-
-
-def test_fingers_that_lie_on_both_stay_covered() -> None:
-    one, two, keypoints = person(34, width=36), person(70), np.zeros((len(KEYPOINTS), 4), np.float32)
-    keypoints[HANDS[0], :3] = np.linspace((58, 90, 1), (82, 90, 1), 21)
-    host, _ = after_meeting(replace(united(one, two), keypoints=keypoints), finder_of((one, RED), (two, BLUE)))
-    assert host.doubted is keypoints
-
-
-@pytest.mark.parametrize(
-    ("before", "now", "probability"),
-    [(RED, RED, 0.9), (BLUE, (30, 200, 30), 0.9), (BLUE, BLUE, 0.2)],
-    ids=["they could be exchanged unnoticed", "it is somebody else", "it is nobody"],
-)
-def test_people_are_not_divided_if(before: tuple[int, int, int], now: tuple[int, int, int], probability: float) -> None:
-    one, two = person(34, width=36), person(70)
-    assert len(after_meeting(united(one, two), finder_of((one, RED), (two, now)), before, probability)) == 1
-
-
-def test_somebody_whose_head_is_not_found_stays_missing() -> None:
-    one, legs = person(34, width=36), Detection(70, 62, person(80).cells[12:], 0.8)
-    assert len(after_meeting(united(one, legs), finder_of((one, RED), (legs, BLUE)))) == 1

@@ -10,10 +10,15 @@ from dataclasses import replace
 from itertools import takewhile
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 from motionveil import Scene, Window, Workers, analyse
 from motionveil._core.types import Clip
+from motionveil.analysis.tracking import Tracker
+from motionveil.analysis.tuning import Tuning
+from motionveil.pipeline.stretches import _continued
+from motionveil.scene.scene import Detection, Keyframe
 from motionveil.scene.storage import encoded
 from motionveil.video import VideoWriter, open_source, probe
 
@@ -139,3 +144,16 @@ def test_twenty_kills_while_rendering_lose_nothing(tmp_path: Path, tmp_path_fact
         assert driver.returncode == (0 if survives else -signal.SIGKILL)
         assert [probe(path).num_frames for path in tmp_path.glob("[!.]*.mp4")] == [600] * survives
     assert {path.name for path in tmp_path.iterdir()} == {"a.mp4", "a.mp4.json"}
+
+
+def test_a_track_that_a_stretch_has_followed_is_not_torn_by_joining() -> None:
+    def stretch(*places: tuple[int, int]) -> list[bytes]:
+        flows, unchanged = np.zeros((1, 10, 40, 2), np.float32), np.zeros((50, 200), bool)
+        people = (Detection(left, 10, np.ones((20, 10), np.uint8), 0.8, track=track) for track, left in places)
+        return [
+            encoded(Keyframe(n, (0.2 * n,), flows if n else None, unchanged, (each,))) for n, each in enumerate(people)
+        ]
+
+    # The leap is too far for the tracker alone.
+    joined = _continued(None, stretch((7, 10), (7, 150), (8, 10)), Tracker(Tuning()))
+    assert [each.detections[0].track for each in joined] == [1, 1, 2]

@@ -100,7 +100,8 @@ class Analyser:
             yield from self._at_first_look(frames_of(clips, self.tuning))
             return
         (frames, copies), classifier = fork(frames_of(clips, self.tuning)), self.people.classifier
-        propagated, with_second_look = Propagation(classifier.contour, self.tuning), SecondLook(classifier.probe)
+        propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
+        with_second_look = SecondLook(classifier.probe)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
         for keyframe in self._at_first_look(frames):
             finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)

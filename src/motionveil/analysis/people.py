@@ -14,6 +14,7 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
 from ..networks.dinov2 import PATCH, OwnerMaps, PersonClassifier
+from ..networks.sam2 import MaskTracker
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
 from ..scene.scene import (
@@ -85,6 +86,10 @@ class PeopleFinder:
     @cached_property
     def classifier(self) -> PersonClassifier:
         return PersonClassifier(threads=self.threads)
+
+    @cached_property
+    def mask_tracker(self) -> MaskTracker:
+        return MaskTracker(threads=self.threads)
 
     def __call__(self, frame: UInt8Array) -> list[Detection]:
         """Find everybody in a frame (H, W, 3) uint8 RGB. Returns a score, a mask and parts for each, on `grid_of`."""

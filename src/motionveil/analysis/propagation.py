@@ -1,168 +1,349 @@
-"""Finds those who have merged with a neighbour. Their colours and their last place guide a close look.
+"""Follows each person's mask from their last clear view, wherever single frames are in doubt.
 
-This is mask propagation (Perazzi et al., CVPR 2017). No cell loses its cover or an owner. Those whom flow has
-followed are left to `separated`: in a hug, their places give calmer shapes than their colours.
+Networks that see one frame lose somebody who is half hidden, merge those who touch, and take in a chair now and then.
+SAM 2 remembers what belongs to whom. As in DEVA (Cheng et al., ICCV 2023), detections say who there is, and renew that
+memory. No cell loses its cover or an owner, and heads and hands keep their names.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from copy import copy
 from dataclasses import replace
+from functools import cache
+from itertools import combinations
 from typing import NamedTuple
 
 import numpy as np
 
 from .. import imaging
-from .._core.types import Float32Array, Mask
-from ..scene.motion import flow_across, is_small, shift_of
+from .._core.types import Float32Array, Mask, UInt8Array
+from ..networks.boxes import box_iou
+from ..networks.dinov2 import PersonMaps
+from ..networks.sam2 import Features, MaskTracker
+from ..scene.motion import flow_across, grown, shift_of
 from ..scene.scene import (
     FRINGE,
-    HEAD,
     PERSON,
+    Box,
     Detection,
     Keyframe,
     cropped,
     has_values,
-    shared_cells,
+    silhouettes,
     slices,
-    united,
+    union,
     whole,
 )
-from .contours import Outliner, is_distant, outlined, redrawn
-from .landmarks import Finder, colour_bins, with_colours
-from .merging import divided_by_place, with_landmarks_in
-from .plausibility import has_face, with_covered, without_joints
-from .tracking import Tracker, are_at_one_depth, length_of, similarity, untracked
-from .tuning import NOISE, Tuning
+from ..scene.strokes import cover_limbs
+from .close_ups import is_close_up
+from .heads import with_head
+from .instances import DETAILS
+from .landmarks import Finder, shows_legs, with_colours
+from .merging import with_landmarks_in
+from .opinion import Opinion
+from .plausibility import has_face, with_covered, with_former_head, without_joints
+from .tracking import Tracker, similarity, untracked
+from .tuning import CERTAIN, Tuning
 
-_MOST, _SECONDS = 4, 1.0  # people who are looked for in a keyframe, and for how long; errors add up
-_RARE = 0.002  # probability of a colour that somebody has not shown
-_SHARED = 1.2  # log of the odds up to which both have a colour, such as that of hair or jeans
-_SLIP = 0.1  # by which flow misplaces them, relative to the root of their area
-_RIM = 0.03  # half of that by which two outlines differ, in the same unit
-_SIZES = 0.5, 1.6  # the range of their area, relative to the last one that is known
-_INSIDE = 0.3  # least share of them that lies in the neighbour
-_VISIBLE = 0.25  # least share of both that is theirs; a sliver would creep onto the neighbour
-_LOSS = 0.02  # of its similarity to itself, at most, that the neighbour suffers without them
-_CRUMB = 0.15  # least share of them in a piece
+_MOST = 5  # people who are followed in a keyframe
+_SECONDS = 2.0  # for which a mask is followed without a detection that bears it out
+_LEAST, _SMALL = 0.05, 0.12  # least lengths, relative to the short side: to be followed, and for a better outline
+_CONTEXT = 1.5  # side of a look, relative to their length
+_SHARED = 0.65  # IoU from which one look serves for two people
+_FAIR, _GOOD = 0.4, 0.6  # qualities of a mask, see `_credible`
+_AGREED, _SAME = 0.8, 0.5  # IoU from which a detection bears a mask out, and from which two masks show one person
+_STEADY = 1.25  # factor by which an area changes between keyframes, at most
+_RIM = 0.03  # by which two outlines differ, relative to the root of their area
+_PATCHES, _POSSIBLE = 144, 0.4  # of the look that names new cells, and their least probability of a person
+Classifier = Callable[[UInt8Array, int], PersonMaps]  # see `PersonClassifier`
+_Memory = Callable[[], Float32Array]  # most are never needed, so they are computed on first use
 
 
-class _Known(NamedTuple):
-    """When somebody was last detected with joints or a face, and their area then in cells."""
+class _Followed(NamedTuple):
+    """Somebody's last silhouette, moved along by flow. known: the last view that a detection bore out."""
 
-    time: float
+    person: Detection
+    recent: _Memory
+    known: _Memory
+    time: float  # of that view
+    length: int  # theirs in it, in cells
     area: int
+
+
+class _Found(NamedTuple):
+    """The logits (rows, columns) of somebody, their quality, and the window outside which they are 0."""
+
+    logits: Float32Array
+    quality: float
+    window: Box
+
+    @property
+    def mask(self) -> Mask:
+        return self.logits > 0
+
+
+class _Frame:
+    """The looks at one frame. People in about the same place share them."""
+
+    def __init__(self, finder: Finder, network: MaskTracker, classifier: Classifier) -> None:
+        self.finder, self._network, self._classifier = finder, network, classifier
+        self._features: dict[Box, Features] = {}
+
+    def find(self, followed: _Followed) -> _Found:
+        window, logits = self.window(followed.person, followed.length), np.zeros(self.finder.grid, np.float32)
+        near, quality = self._network.predict(self._encoded(window), followed.known(), followed.recent())
+        logits[slices(window)] = imaging.resize_map(near, logits[slices(window)].shape)
+        return _Found(logits, quality, window)
+
+    def memory(self, mask: Mask, window: Box) -> _Memory:
+        inside = mask[slices(window)].copy()
+        return cache(lambda: self._network.remember(self._encoded(window), inside.astype(np.float32)))
+
+    def parts(self, window: Box, likely: Mask) -> UInt8Array:
+        """The parts (rows, columns) in a window: of cells that are likely to show a person, or do so to DINOv2."""
+        parts, inside = np.zeros(self.finder.grid, np.uint8), slices(window)
+        opinion = Opinion.of(self._classifier(self._crop(window), _PATCHES), parts[inside].shape)
+        parts[inside] = opinion.parts * (likely[inside] | (opinion.person >= _POSSIBLE))
+        return parts
+
+    def window(self, person: Detection, least: int) -> Box:
+        """The part within the frame of a square around somebody, who is taken to be at least so long."""
+        grid = self.finder.grid
+        x, y = np.clip(np.reshape(person.box, (2, 2)).sum(0) // 2, 0, grid[::-1]).tolist()
+        own = grown((x, y, x, y), round(_CONTEXT * max(*person.cells.shape, least) / 2), grid) or whole(grid)
+        alike = (each for each in self._features if box_iou(np.array(own), np.array([each]))[0] >= _SHARED)
+        return next(alike, own)
+
+    def _encoded(self, window: Box) -> Features:
+        if window not in self._features:
+            self._features[window] = self._network.encode(self._crop(window))
+        return self._features[window]
+
+    def _crop(self, window: Box) -> UInt8Array:
+        left, top, right, bottom = (round(self.finder.scale * each) for each in window)
+        return self.finder.image[top:bottom, left:right]
 
 
 class Propagation:
     """The silhouettes of one video. Call it with each keyframe in turn."""
 
-    def __init__(self, outliner: Outliner, tuning: Tuning) -> None:
-        self._outliner, self._tuning, self._tracker = outliner, tuning, Tracker(tuning)
-        self._seen, self._known = set[int](), dict[int, _Known]()
+    def __init__(self, network: MaskTracker, classifier: Classifier, tuning: Tuning) -> None:
+        self._network, self._classifier, self._tuning, self._tracker = network, classifier, tuning, Tracker(tuning)
+        self._followed: dict[int, _Followed] = {}
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
-        """A tracked keyframe in which those who have merged have a silhouette each, if they can be recognised."""
+        """A tracked keyframe with the masks of those who were missed, merged or badly outlined."""
         keyframe = copy(self._tracker)(untracked(keyframe))  # the tracks go on from the result, not from this trial
-        found = {each.track: each for each in keyframe.detections}
-        self._known = {key: each for key, each in self._known.items() if keyframe.time - each.time <= _SECONDS}
-        before = [each for each in self._tracker.expected if each.colours is not None and each.silhouette.any()]
-        lost = [each.track for each in before if each.track in (self._seen & {*self._known}) - {*found}]
-        if lost and found and (flow := flow_across(keyframe, backwards=False)) is not None:
-            expected = {each.track: each.shifted(*shift_of(each, flow, keyframe.grid)) for each in before}
-            for key in lost[:_MOST]:
-                found |= {each.track: each for each in self._divided(key, found, expected, finder)}
-        for each in (each for each in keyframe.detections if found[each.track] is each):
-            if each.score >= self._tuning.convincing and (each.has_joints or has_face(each)):
-                self._known[each.track] = _Known(keyframe.time, int(each.silhouette.sum()))
-        self._seen = {*found}
-        # If tracks learnt their colours from a division, it would drift from the two people to dark and light.
-        usual = {each.track: each.colours for each in before if found.get(each.track) not in keyframe.detections}
-        learnt = (replace(each, colours=usual.get(key, each.colours)) for key, each in found.items())
-        self._tracker(replace(keyframe, detections=tuple(learnt)))
-        return replace(keyframe, detections=tuple(found.values()))
+        self._advance(keyframe)
+        frame = _Frame(finder, self._network, self._classifier)
+        seen = {each.track: each for each in keyframe.detections if each.label == PERSON}
+        sought = {key: frame.find(self._followed[key]) for key in self._in_doubt(seen, keyframe.grid)}
+        found = _distinct(_credible(sought, seen), seen)
+        found = {key: each for key, each in found.items() if key in seen or self._is_recognised(key, each.mask, finder)}
+        seen = self._renumbered(seen, found)
+        found = _divided({key: each for key, each in found.items() if self._is_apart(key, found, seen)}, seen)
+        people = self._redrawn(seen, found, frame) if found else seen
+        for person in people.values():
+            self._remember(person, seen, found, frame, keyframe.time)
+        self.debug = seen, found, sought
+        result = *people.values(), *(each for each in keyframe.detections if each.label != PERSON)
+        # If tracks learnt their colours from a division, it could drift from one person to the other.
+        usual = {key: each.person.colours for key, each in self._followed.items() if key in found}
+        learnt = tuple(replace(each, colours=usual.get(each.track, each.colours)) for each in result)
+        self._tracker(replace(keyframe, detections=learnt))
+        return replace(keyframe, detections=result)
 
-    def _divided(
-        self, key: int, found: Mapping[int, Detection], expected: Mapping[int, Detection], finder: Finder
-    ) -> Sequence[Detection]:
-        """Somebody who is lost, and the rest of the detection in which they are; or nothing."""
-        lost = expected[key]
-        host = max(found.values(), key=lambda each: (each.label == PERSON, _share_in(each, lost)))
-        former, is_near = expected.get(host.track), are_at_one_depth(length_of(host.box), length_of(lost.box))
-        if former is None or not (is_near and shared_cells(host, lost)):
-            return ()
-        if similarity(lost.colours, former.colours) >= self._tuning.same_colours:  # they must count as `Track.rivals`
-            return ()
-        if not is_small(lost) and divided_by_place(lost, found, expected, self._tuning):
-            return ()
-        others = [each for each in found.values() if each is not host and each.label == PERSON]
-        odds = _log_odds(host, lost, former, finder)
-        if (new := self._recognised(lost, host, odds, others, finder)) is None:
-            return ()
-        theirs = _with_rim(new.silhouette_in(host.box), host.silhouette)
-        rest = with_colours(replace(host, cells=np.where(theirs, np.uint8(FRINGE), host.cells)), finder.picture)
-        # If they are hidden, what resembles them is a part of the host, who is less like themselves without it.
-        gain = similarity(rest.colours, former.colours) - similarity(host.colours, former.colours)
-        if rest.silhouette.sum() < _SIZES[0] * former.silhouette.sum() or gain < -_LOSS:
-            return ()
-        piece = united(united(_only(host, theirs), new), _only(lost, lost.silhouette).as_fringe())
-        piece = cropped(piece.within(whole(finder.grid)), whole(finder.grid), min(host.score, lost.score)) or new
-        if has_values(piece.cells, HEAD).sum() < self._tuning.sliver * has_values(lost.cells, HEAD).sum():
-            return ()  # while they are missing, the last place of their head stays covered
-        piece, rest = _with_landmarks(replace(piece, track=key, colours=new.colours), rest, host, finder.grid)
-        is_exact = rest.has_joints and not is_distant(rest, finder.grid)
-        return piece, rest if is_exact else redrawn(rest, [piece, *others], self._outliner, finder)
+    def _advance(self, keyframe: Keyframe) -> None:
+        flow = flow_across(keyframe, backwards=False)
+        self._followed = {
+            key: each._replace(person=each.person.shifted(*shift_of(each.person, flow, keyframe.grid)))
+            for key, each in self._followed.items()
+            if flow is not None and keyframe.time - each.time <= _SECONDS
+        }
 
-    def _recognised(
-        self, lost: Detection, host: Detection, odds: Float32Array, others: Sequence[Detection], finder: Finder
-    ) -> Detection | None:
-        """The outline of somebody in a host, if it has their size and colours. odds: see `_log_odds`."""
-        least, most = np.multiply(_SIZES, self._known[lost.track].area)
-        least = max(least, _VISIBLE * host.silhouette.sum())
-        guess = _only(host, odds > 0)
-        if not is_small(lost):  # the host may lack a part of them
-            guess = united(guess, _only(lost, ~host.silhouette_in(lost.box)))
-        is_enough = guess.silhouette.sum() > least
-        if not (new := is_enough and outlined(guess, [_only(host, odds < 0), *others], self._outliner, finder)):
-            return None
-        pieces = imaging.components(new.silhouette & ~_only(host, odds < -1).silhouette_in(new.box))
-        new = _only(new, (pieces > 0) & (np.bincount(pieces.ravel()) > _CRUMB * new.silhouette.sum())[pieces])
-        if new.score < 0.5 or not least < new.silhouette.sum() < most:
-            return None
-        new = with_colours(new, finder.picture)
-        is_inside = _share_in(host, new) >= _INSIDE > sum(_share_in(each, new) for each in others)
-        return new if is_inside and similarity(new.colours, lost.colours) >= self._tuning.same_colours else None
+    def _in_doubt(self, seen: Mapping[int, Detection], grid: tuple[int, int]) -> list[int]:
+        """The tracks that are missed or touch another; then those that are uncertain, or change their size at once."""
+        places = {key: silhouettes([seen.get(key, each.person)], grid) for key, each in self._followed.items()}
+
+        def is_meeting(key: int) -> bool:
+            return key not in seen or any(_touch(places[key], each) for other, each in places.items() if other != key)
+
+        def is_uncertain(key: int) -> bool:
+            last = self._followed[key]
+            is_steady = 1 / _STEADY < places[key].sum() / last.person.silhouette.sum() < _STEADY
+            return last.length >= _SMALL * min(grid) and not (is_steady and _is_certain(seen[key]))
+
+        largest = sorted((key for key in places if places[key].any()), key=lambda key: -places[key].sum())
+        meeting = [*filter(is_meeting, largest)]
+        return [*meeting, *(key for key in largest if key not in meeting and is_uncertain(key))][:_MOST]
+
+    def _is_recognised(self, key: int, mask: Mask, finder: Finder) -> bool:
+        """Whether a mask has the colours of somebody who is missing, and is more than a sliver of them."""
+        last, shape = self._followed[key], Detection(0, 0, mask.view(np.uint8), 0)
+        if mask.sum() < self._tuning.sliver * last.area:
+            return False
+        likeness = similarity(with_colours(shape, finder.picture).colours, last.person.colours)
+        return likeness >= self._tuning.similar_colours
+
+    def _renumbered(self, seen: Mapping[int, Detection], found: Mapping[int, _Found]) -> dict[int, Detection]:
+        """The detections by track. One that shows somebody who is missing continues their track, unless it has one."""
+        people, taken = {**seen}, {*self._followed, *(each.track for each in self._tracker.expected)}
+        for key, mask in ((key, each.mask) for key, each in found.items() if key not in seen):
+            same = _host_of(mask, (each for each in people.values() if each.track not in taken))
+            if same and _iou(same.silhouette_in(whole(mask.shape)), mask) > _SAME:
+                people[key] = replace(people.pop(same.track), track=key)
+        return people
+
+    def _is_apart(self, key: int, found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> bool:
+        """Whether somebody can be told from the detection in which they lie. If not, they become `Track.rivals`."""
+        if key in seen or (host := _host_of(found[key].mask, seen.values())) is None:
+            return True
+        colours = (self._followed[each].person.colours for each in (key, host.track))
+        return host.track in found and similarity(*colours) < self._tuning.same_colours
+
+    def _redrawn(
+        self, seen: Mapping[int, Detection], found: Mapping[int, _Found], frame: _Frame
+    ) -> dict[int, Detection]:
+        """Everybody by track, with the masks that were found."""
+        grid = frame.finder.grid
+        parts, taken = _parts_of(seen.values(), grid), np.any([each.mask for each in found.values()], 0)
+        people = {**seen}
+        for key, each in found.items():
+            last, rim = self._followed[key].person, _rim_of(each.mask)
+            # Whoever is missing keeps the cover of their last place, as the mask may be only a part of them.
+            person = seen.get(key) or replace(last.as_fringe(), score=min(last.score, each.quality))
+            is_new = _thick(each.mask & (parts == 0), rim if key in seen else 0)
+            likely = union(seen.values(), grid) | imaging.dilate(union([person], grid), 0 if key in seen else rim)
+            named = np.where(is_new, frame.parts(each.window, likely), parts) if is_new.any() else parts
+            person = _with_mask(person, each, named, taken & ~each.mask)
+            if key in seen or person.silhouette.any():
+                people[key] = with_colours(person, frame.finder.picture)
+        for key in (key for key in people if key not in seen):
+            host = _host_of(found[key].mask, (each for each in seen.values() if each.track in found))
+            if host is not None:
+                host = host.with_landmarks_of(people[host.track])
+                people[key], people[host.track] = _with_landmarks(people[key], people[host.track], host, grid)
+            people[key] = with_former_head(people[key], with_head(self._followed[key].person).head, grid)
+        return people
+
+    def _remember(
+        self, person: Detection, seen: Mapping[int, Detection], found: Mapping[int, _Found], frame: _Frame, time: float
+    ) -> None:
+        """Go on from somebody's mask, or from a clear view: one that the mask bears out, apart from everybody else."""
+        key, box = person.track, whole(frame.finder.grid)
+        mask, last = person.silhouette_in(box), self._followed.get(key)
+        if (place := cropped(person.within(box) * mask, box, person.score)) is None:
+            return
+        place, length = replace(place, track=key, colours=person.colours), max(place.cells.shape)
+        size = length, int(mask.sum())
+        is_alone = not any(_touch(mask, each.mask) for other, each in found.items() if other != key)
+        if is_close_up(person, frame.finder.grid) and not shows_legs(person):  # these are detected in pieces
+            self._followed.pop(key, None)
+            return
+        if last is None or key not in found:
+            # Lone hands look too much alike; they have `hand_tracks`.
+            is_known = person.score >= self._tuning.convincing and (person.has_joints or has_face(person))
+            if is_known and length >= _LEAST * min(mask.shape):
+                memory = frame.memory(mask, frame.window(place, length))
+                self._followed[key] = _Followed(place, memory, memory, time, *size)
+            return
+        is_agreed = key in seen and seen[key].score >= self._tuning.convincing
+        is_agreed = is_agreed and _iou(seen[key].silhouette_in(box), found[key].mask) >= _AGREED
+        if is_agreed and is_alone:
+            memory = frame.memory(seen[key].silhouette_in(box), found[key].window)
+            self._followed[key] = _Followed(place, memory, memory, time, *size)
+        else:
+            place = replace(place, score=last.person.score, colours=last.person.colours)
+            memory = frame.memory(found[key].mask & mask, found[key].window)
+            self._followed[key] = last._replace(person=place, recent=memory, time=time if is_agreed else last.time)
 
 
-def _log_odds(host: Detection, one: Detection, two: Detection, finder: Finder) -> Float32Array:
-    """(h, w), that each cell of a host shows the first of two people, given their colours and expected places."""
-    size, bins = float(np.sqrt(one.silhouette.sum())), colour_bins(finder.picture[slices(host.box)])
-    first, second = (np.log(np.array(each.colours) ** 2 + _RARE)[bins] * host.silhouette for each in (one, two))
-    near, far = (imaging.distance_transform(~each.silhouette_in(host.box)).clip(max=size) for each in (one, two))
-    by_colour = 1.5 * (first - second - (first - second).clip(-_SHARED, _SHARED))
-    return np.asarray(imaging.smooth(by_colour, 0.5 + 0.04 * size) + (far - near) / (_SLIP * size + NOISE))
+def _is_certain(person: Detection) -> bool:
+    return person.has_joints and person.score >= CERTAIN
 
 
-def _with_rim(piece: Mask, both: Mask) -> Mask:
-    """A piece of a mask (h, w), with what is left of the mask along it and is too thin to be anybody else."""
-    radius, distance = 1 + _RIM * np.sqrt(piece.sum()), imaging.distance_transform
-    is_thin = distance(distance(np.pad(both & ~piece, 1))[1:-1, 1:-1] <= radius) > 1.5 * radius
-    return np.asarray(both & (piece | (is_thin & (distance(~piece) <= 2.5 * radius))))
+def _iou(one: Mask, other: Mask) -> float:
+    return np.count_nonzero(one & other) / max(1, np.count_nonzero(one | other))
 
 
-def _with_landmarks(piece: Detection, rest: Detection, host: Detection, grid: tuple[int, int]) -> Sequence[Detection]:
+def _touch(one: Mask, other: Mask) -> bool:
+    return bool((imaging.dilate(one, 2) & other).any())
+
+
+def _rim_of(mask: Mask) -> float:
+    return float(1 + _RIM * np.sqrt(mask.sum()))
+
+
+def _thick(mask: Mask, radius: float) -> Mask:
+    """A mask without what is thinner than twice a radius. A coarse outline closes the gaps between limbs."""
+    core = imaging.distance_transform(mask) > radius
+    return np.asarray(mask & (imaging.distance_transform(~core) <= 2 * radius) & core.any())
+
+
+def _host_of(mask: Mask, people: Iterable[Detection]) -> Detection | None:
+    """Whose silhouette has most of a mask (rows, columns)."""
+    shared = {each: int(each.silhouette_in(whole(mask.shape))[mask].sum()) for each in people}
+    return max((each for each in shared if shared[each]), key=lambda each: shared[each], default=None)
+
+
+def _parts_of(people: Iterable[Detection], grid: tuple[int, int]) -> UInt8Array:
+    """(rows, columns), the parts of all silhouettes. Where these overlap, heads and hands prevail."""
+    parts = np.zeros(grid, np.uint8)
+    for each in people:
+        np.copyto(parts, each.within(whole(grid)), where=each.silhouette_in(whole(grid)) & ~has_values(parts, DETAILS))
+    return parts
+
+
+def _credible(sought: Mapping[int, _Found], seen: Mapping[int, Detection]) -> dict[int, _Found]:
+    """The masks of fair quality. Unless it is good, they only tell whose the cells of silhouettes are."""
+    return {
+        key: each._replace(
+            logits=each.logits * (each.quality >= _GOOD or silhouettes(seen.values(), each.logits.shape))
+        )
+        for key, each in sought.items()
+        if each.quality >= _FAIR
+    }
+
+
+def _distinct(found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> dict[int, _Found]:
+    """Of two masks that show the same person, the less certain one goes."""
+    ranked = sorted(found, key=lambda key: (key in seen, found[key].quality), reverse=True)
+    doubles = {two for one, two in combinations(ranked, 2) if _iou(found[one].mask, found[two].mask) > _SAME}
+    return {key: found[key] for key in ranked if key not in doubles}
+
+
+def _divided(found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> dict[int, _Found]:
+    """Give each cell to its likeliest owner. Other detections keep theirs, as a mask may have begun with two people."""
+    divided, known = {}, [each for key, each in seen.items() if key not in found]
+    for key, each in found.items():
+        is_free = each.logits >= np.max([other.logits for other in found.values()], 0)
+        divided[key] = each._replace(logits=each.logits * (is_free & ~silhouettes(known, is_free.shape)))
+    return {key: each for key, each in divided.items() if each.mask.any()}
+
+
+def _with_mask(person: Detection, found: _Found, parts: UInt8Array, theirs: Mask) -> Detection:
+    """Somebody with the mask that was found. parts, theirs: (rows, columns), the names of cells and others' masks.
+
+    It is too coarse for thin limbs, so these stay where joints show them. What they lose becomes their fringe.
+    """
+    box = whole(parts.shape)
+    cells, stays = person.within(box), imaging.distance_transform(~found.mask) <= _rim_of(found.mask)
+    stays |= has_values(cells, DETAILS) | _is_certain(person)
+    if person.keypoints is not None:
+        cover_limbs(stays, person.keypoints)
+    is_lost = np.zeros_like(stays)
+    is_lost[slices(found.window)] = ~stays[slices(found.window)]
+    is_own = person.silhouette_in(box) & ~(is_lost | theirs | (found.mask & has_values(parts, DETAILS)))
+    cells = np.where(is_own, cells, np.where(found.mask & (parts > 0), parts, (cells > 0) * np.uint8(FRINGE)))
+    new = cropped(cells, box, 0) or person
+    return replace(person, left=new.left, top=new.top, cells=new.cells)
+
+
+def _with_landmarks(piece: Detection, rest: Detection, host: Detection, grid: tuple[int, int]) -> Iterable[Detection]:
     """The two parts of a host with its landmarks. Those that are a mix of both people are only covered."""
     pair = (with_landmarks_in(each, host, each.silhouette_in(host.box) & host.silhouette) for each in (piece, rest))
     piece, rest = (without_joints(each) if each.has_joints and each.head is None else each for each in pair)
     if piece.keypoints is not host.keypoints and rest.keypoints is not host.keypoints:
         rest = replace(with_covered(rest, host.doubted, None, grid), doubted=host.keypoints)
     return piece, replace(rest, head=host.head) if piece.head is None and rest.head is None else rest
-
-
-def _only(person: Detection, mask: Mask) -> Detection:
-    return replace(person, cells=person.cells * mask)
-
-
-def _share_in(host: Detection, person: Detection) -> float:
-    return float(host.silhouette_in(person.box)[person.silhouette].mean())

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from itertools import count
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import torch
@@ -15,22 +16,28 @@ _SIDE = 512  # of the input in pixels. The published 1024 is several times as sl
 _MEMORY = 2  # frames that are remembered besides that of the point
 
 
+def load_video_model(folder: Path, side: int) -> Any:
+    """SAM 2 for square inputs with this side in pixels; see `ObjectFollower`."""
+    silence_logging()
+    if "sam2_video" not in (folder / "config.json").read_text("utf-8"):
+        raise ValueError("not SAM 2 for video")
+    config = transformers.Sam2VideoConfig.from_pretrained(folder, local_files_only=True)
+    config.image_size = config.prompt_encoder_config.image_size = side
+    config.memory_attention_rope_feat_sizes = [side // 16] * 2
+    config.vision_config.backbone_feature_sizes = [[side // stride] * 2 for stride in (4, 8, 16)]
+    model, report = transformers.Sam2VideoModel.from_pretrained(
+        folder, config=config, local_files_only=True, use_safetensors=True, output_loading_info=True
+    )
+    if report["missing_keys"]:  # they would be random
+        raise ValueError("weights are missing")
+    return model
+
+
 class ObjectFollower:
     """SAM 2 with its memory. folder: has config.json and model.safetensors. Raises ValueError for other networks."""
 
     def __init__(self, folder: Path) -> None:
-        silence_logging()
-        if "sam2_video" not in (folder / "config.json").read_text("utf-8"):
-            raise ValueError("not SAM 2 for video")
-        config = transformers.Sam2VideoConfig.from_pretrained(folder, local_files_only=True)
-        config.image_size = config.prompt_encoder_config.image_size = _SIDE
-        config.memory_attention_rope_feat_sizes = [_SIDE // 16] * 2
-        config.vision_config.backbone_feature_sizes = [[_SIDE // stride] * 2 for stride in (4, 8, 16)]
-        self._model, report = transformers.Sam2VideoModel.from_pretrained(
-            folder, config=config, local_files_only=True, use_safetensors=True, output_loading_info=True
-        )
-        if report["missing_keys"]:  # they would be random
-            raise ValueError("weights are missing")
+        self._model = load_video_model(folder, _SIDE)
 
     def begin(self) -> Callable[[UInt8Array, Sequence[tuple[float, float]]], Float32Array]:
         """Returns what maps each frame of one video in turn to the logits (h, w) of the objects in it.

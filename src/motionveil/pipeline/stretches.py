@@ -17,7 +17,7 @@ from .._core.errors import InputError, NoFramesError
 from .._core.types import Clip, VideoInfo
 from .._core.workers import Pool, Workers
 from ..analysis.analyser import Analyser
-from ..analysis.tracking import Tracker, untracked
+from ..analysis.tracking import Tracker
 from ..analysis.tuning import Tuning
 from ..scene.scene import Keyframe
 from ..scene.storage import Scene, decoded, encoded
@@ -129,6 +129,11 @@ def _continued(last: Keyframe | None, stretch: Iterable[bytes], tracker: Tracker
     keyframes, index = (decoded(0, data) for data in stretch), -1 if last is None else last.index
     if last is not None and abs(next(keyframes, last).time - last.time) > 1e-4:
         raise InputError(INDIVISIBLE)
+    names: dict[int, int] = {}  # the tracks of the stretch, which has seen the pixels, and those that they continue
     for keyframe in keyframes:
         index += len(keyframe.times)
-        yield tracker(untracked(replace(keyframe, index=index)))
+        named = tuple(replace(each, track=names.get(each.track, 0)) for each in keyframe.detections)
+        result = tracker(replace(keyframe, index=index, detections=named))
+        new = {one.track: two.track for one, two in zip(keyframe.detections, result.detections, strict=True)}
+        names = {key: name for key, name in names.items() if name not in new.values()} | new
+        yield result

@@ -1,0 +1,1 @@
+"""Exports the embedded SAM 2.1. Nothing is trained."""
