@@ -30,6 +30,7 @@ from ..scene.scene import (
     Keyframe,
     cropped,
     has_values,
+    shared_cells,
     silhouettes,
     slices,
     union,
@@ -131,28 +132,34 @@ class Propagation:
     def __init__(self, network: MaskTracker, classifier: Classifier, tuning: Tuning) -> None:
         self._network, self._classifier, self._tuning, self._tracker = network, classifier, tuning, Tracker(tuning)
         self._followed: dict[int, _Followed] = {}
+        self._present, self._settled = set[int](), set[int]()  # the tracks in the last keyframe, and in the last two
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
         """A tracked keyframe with the masks of those who were missed, merged or badly outlined."""
-        keyframe = copy(self._tracker)(untracked(keyframe))  # the tracks go on from the result, not from this trial
         self._advance(keyframe)
-        frame = _Frame(finder, self._network, self._classifier)
-        seen = {each.track: each for each in keyframe.detections if each.label == PERSON}
+        frame, (keyframe, seen) = _Frame(finder, self._network, self._classifier), self._trial(keyframe, {})
         sought = {key: frame.find(self._followed[key]) for key in self._in_doubt(seen, keyframe.grid)}
-        found = _distinct(_credible(sought, seen), seen)
+        found = self._distinct(_credible(sought, seen))
+        # A mask that has jumped to somebody else must not hand them its track.
+        keyframe, seen = self._trial(keyframe, _divided(found, {key: seen[key] for key in self._settled & {*seen}}))
         found = {key: each for key, each in found.items() if key in seen or self._is_recognised(key, each.mask, finder)}
-        seen = self._renumbered(seen, found)
         found = _divided({key: each for key, each in found.items() if self._is_apart(key, found, seen)}, seen)
         people = self._redrawn(seen, found, frame) if found else seen
         for person in people.values():
             self._remember(person, seen, found, frame, keyframe.time)
-        self.debug = seen, found, sought
+        self._present, self._settled = {*people}, self._present & {*people}
         result = *people.values(), *(each for each in keyframe.detections if each.label != PERSON)
         # If tracks learnt their colours from a division, it could drift from one person to the other.
         usual = {key: each.person.colours for key, each in self._followed.items() if key in found}
         learnt = tuple(replace(each, colours=usual.get(each.track, each.colours)) for each in result)
         self._tracker(replace(keyframe, detections=learnt))
         return replace(keyframe, detections=result)
+
+    def _trial(self, keyframe: Keyframe, found: Mapping[int, _Found]) -> tuple[Keyframe, dict[int, Detection]]:
+        """A tracked keyframe, and its people by track. The tracks go on from the final result, not from this."""
+        masks = {key: cropped(each.mask.view(np.uint8), whole(keyframe.grid), 0) for key, each in found.items()}
+        keyframe = copy(self._tracker)(untracked(keyframe), {key: each for key, each in masks.items() if each})
+        return keyframe, {each.track: each for each in keyframe.detections if each.label == PERSON}
 
     def _advance(self, keyframe: Keyframe) -> None:
         flow = flow_across(keyframe, backwards=False)
@@ -163,20 +170,29 @@ class Propagation:
         }
 
     def _in_doubt(self, seen: Mapping[int, Detection], grid: tuple[int, int]) -> list[int]:
-        """The tracks that are missed or touch another; then those that are uncertain, or change their size at once."""
+        """Who is missed, and their neighbours; then others who touch; then who is uncertain, or swells or shrinks."""
         places = {key: silhouettes([seen.get(key, each.person)], grid) for key, each in self._followed.items()}
 
-        def is_meeting(key: int) -> bool:
-            return key not in seen or any(_touch(places[key], each) for other, each in places.items() if other != key)
-
-        def is_uncertain(key: int) -> bool:
-            last = self._followed[key]
+        def urgency(key: int) -> int:
+            last, near = self._followed[key], {other for other, each in places.items() if _touch(places[key], each)}
+            if not near <= {*seen}:
+                return 3
+            if near - {key}:
+                return 2
             is_steady = 1 / _STEADY < places[key].sum() / last.person.silhouette.sum() < _STEADY
-            return last.length >= _SMALL * min(grid) and not (is_steady and _is_certain(seen[key]))
+            return int(last.length >= _SMALL * min(grid) and not (is_steady and _is_certain(seen[key])))
 
-        largest = sorted((key for key in places if places[key].any()), key=lambda key: -places[key].sum())
-        meeting = [*filter(is_meeting, largest)]
-        return [*meeting, *(key for key in largest if key not in meeting and is_uncertain(key))][:_MOST]
+        ranks = sorted(
+            ((urgency(key), int(each.sum()), key) for key, each in places.items() if each.any()), reverse=True
+        )
+        return [key for need, _, key in ranks[:_MOST] if need]
+
+    def _distinct(self, found: Mapping[int, _Found]) -> dict[int, _Found]:
+        """Of two masks that show the same person, the less certain one goes. If it was lost already, that is final."""
+        ranked = sorted(found, key=lambda key: (key in self._present, found[key].quality), reverse=True)
+        doubles = {two for one, two in combinations(ranked, 2) if _iou(found[one].mask, found[two].mask) > _SAME}
+        self._followed = {key: each for key, each in self._followed.items() if key not in doubles - self._present}
+        return {key: found[key] for key in ranked if key not in doubles}
 
     def _is_recognised(self, key: int, mask: Mask, finder: Finder) -> bool:
         """Whether a mask has the colours of somebody who is missing, and is more than a sliver of them."""
@@ -185,15 +201,6 @@ class Propagation:
             return False
         likeness = similarity(with_colours(shape, finder.picture).colours, last.person.colours)
         return likeness >= self._tuning.similar_colours
-
-    def _renumbered(self, seen: Mapping[int, Detection], found: Mapping[int, _Found]) -> dict[int, Detection]:
-        """The detections by track. One that shows somebody who is missing continues their track, unless it has one."""
-        people, taken = {**seen}, {*self._followed, *(each.track for each in self._tracker.expected)}
-        for key, mask in ((key, each.mask) for key, each in found.items() if key not in seen):
-            same = _host_of(mask, (each for each in people.values() if each.track not in taken))
-            if same and _iou(same.silhouette_in(whole(mask.shape)), mask) > _SAME:
-                people[key] = replace(people.pop(same.track), track=key)
-        return people
 
     def _is_apart(self, key: int, found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> bool:
         """Whether somebody can be told from the detection in which they lie. If not, they become `Track.rivals`."""
@@ -242,9 +249,10 @@ class Propagation:
             self._followed.pop(key, None)
             return
         if last is None or key not in found:
-            # Lone hands look too much alike; they have `hand_tracks`.
-            is_known = person.score >= self._tuning.convincing and (person.has_joints or has_face(person))
-            if is_known and length >= _LEAST * min(mask.shape):
+            lost = (each.person for other, each in self._followed.items() if other not in seen)
+            is_host = any(shared_cells(each, place) > self._tuning.sliver * each.silhouette.sum() for each in lost)
+            is_known = person.score >= self._tuning.convincing and _is_person(person)
+            if is_known and not is_host and length >= _LEAST * min(mask.shape):
                 memory = frame.memory(mask, frame.window(place, length))
                 self._followed[key] = _Followed(place, memory, memory, time, *size)
             return
@@ -257,6 +265,11 @@ class Propagation:
             place = replace(place, score=last.person.score, colours=last.person.colours)
             memory = frame.memory(found[key].mask & mask, found[key].window)
             self._followed[key] = last._replace(person=place, recent=memory, time=time if is_agreed else last.time)
+
+
+def _is_person(found: Detection) -> bool:
+    """Whether landmarks bear a detection out. Lone hands look too much alike to be followed; see `hand_tracks`."""
+    return found.has_joints or has_face(found) or bool(found.hands and with_head(found).head is not None)
 
 
 def _is_certain(person: Detection) -> bool:
@@ -304,13 +317,6 @@ def _credible(sought: Mapping[int, _Found], seen: Mapping[int, Detection]) -> di
         for key, each in sought.items()
         if each.quality >= _FAIR
     }
-
-
-def _distinct(found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> dict[int, _Found]:
-    """Of two masks that show the same person, the less certain one goes."""
-    ranked = sorted(found, key=lambda key: (key in seen, found[key].quality), reverse=True)
-    doubles = {two for one, two in combinations(ranked, 2) if _iou(found[one].mask, found[two].mask) > _SAME}
-    return {key: found[key] for key in ranked if key not in doubles}
 
 
 def _divided(found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> dict[int, _Found]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import lap
@@ -41,15 +41,27 @@ class Tracker:
         """Where everybody was assumed to be in the last keyframe, also those who were missed lately."""
         return [track.expected for track in self._tracks.values()]
 
-    def __call__(self, keyframe: Keyframe) -> Keyframe:
-        """Number the detections of a keyframe. Those that have numbers keep them, which resumes an analysis."""
+    def __call__(self, keyframe: Keyframe, places: Mapping[int, Detection] | None = None) -> Keyframe:
+        """Number the detections of a keyframe. Those that have numbers keep them, which resumes an analysis.
+
+        places: by track, where people are in this keyframe, if that is known better than flow can tell.
+        """
         self._advance(keyframe)
+        places = places or {}
+        for key, place in places.items():
+            if track := self._tracks.get(key):
+                expected = replace(track.expected, left=place.left, top=place.top, cells=place.cells)
+                self._tracks[key] = replace(track, expected=expected)
         detections = list(keyframe.detections)
         taken = {each.track for each in detections}
         free = [each for each in self.expected if each.track not in taken]
-        chosen = [index for index, each in enumerate(detections) if not each.track]
-        for row, column in self._matches([detections[index] for index in chosen], free):
-            detections[chosen[row]] = replace(detections[chosen[row]], track=free[column].track)
+        # A track that has just begun may be a piece of somebody whose place is known. They choose first.
+        new = (each for each in free if self._tracks[each.track].is_new and each.track not in places)
+        late = [each for each in new if any(shared_cells(each, place) for place in places.values())]
+        for tracks in ([each for each in free if each not in late], late):
+            chosen = [index for index, each in enumerate(detections) if not each.track]
+            for row, column in self._matches([detections[index] for index in chosen], tracks):
+                detections[chosen[row]] = replace(detections[chosen[row]], track=tracks[column].track)
         for index, each in enumerate(detections):
             detections[index] = each if each.track else replace(each, track=self._count + 1)
             self._count = max(self._count, detections[index].track)
