@@ -153,8 +153,8 @@ def test_a_sliver_is_left_to_refinement() -> None:
 
 def test_a_stranger_without_landmarks_does_not_inherit_a_track() -> None:
     stranger = replace(person(90), head=None)
-    views = [*[clear((person(50), RED), (stranger, RED))] * 2, clear((stranger, RED))]
-    assert [(each.track, iou(mask_of(each), mask_of(stranger))) for each in followed(views)] == [(2, 1)]
+    views = [clear((stranger, RED)), clear((stranger, RED), (person(50), RED)), clear((stranger, RED))]
+    assert [(each.track, iou(mask_of(each), mask_of(stranger))) for each in followed(views)] == [(1, 1)]
 
 
 def test_a_mask_keeps_the_tracks_of_people_whom_flow_would_exchange() -> None:

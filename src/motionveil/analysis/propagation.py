@@ -277,7 +277,7 @@ def _is_certain(person: Detection) -> bool:
 
 
 def _iou(one: Mask, other: Mask) -> float:
-    return np.count_nonzero(one & other) / max(1, np.count_nonzero(one | other))
+    return int((one & other).sum()) / max(1, int((one | other).sum()))
 
 
 def _touch(one: Mask, other: Mask) -> bool:
