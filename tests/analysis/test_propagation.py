@@ -161,3 +161,12 @@ def test_a_mask_keeps_the_tracks_of_people_whom_flow_would_exchange() -> None:
     before, (one, two) = clear((person(50), RED), (person(80), BLUE)), (person(80), person(50))
     people = followed([before, clear((one, RED), (two, BLUE))])
     assert [(each.track, each.left) for each in people] == [(1, 80), (2, 50)]
+
+
+@pytest.mark.parametrize(("part", "count"), [("torso", 1), ("arm", 0)])
+def test_fingers_vouch_only_for_a_shape_with_a_trunk(part: str, count: int) -> None:
+    keypoints = np.zeros((len(KEYPOINTS), 4), np.float32)
+    keypoints[HANDS[0], :3] = np.linspace((55, 90, 1), (70, 90, 1), 21)
+    shape = replace(person(50, width=20), head=None, keypoints=keypoints)
+    shape.cells[12:] = 1 + BODY_PARTS.index(part)
+    assert len(followed([clear((shape, RED)), ([], [(shape, RED)])])) == count

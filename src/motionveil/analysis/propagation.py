@@ -17,7 +17,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .. import imaging
-from .._core.types import Float32Array, Mask, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
 from ..networks.dinov2 import PersonMaps
 from ..networks.sam2 import Features, MaskTracker
@@ -47,6 +47,7 @@ from .plausibility import has_face, with_covered, with_former_head, without_join
 from .tracking import Tracker, similarity, untracked
 from .tuning import CERTAIN, Tuning
 
+_TORSO = 1 + BODY_PARTS.index("torso")
 _MOST = 5  # people who are followed in a keyframe
 _SECONDS = 2.0  # for which a mask is followed without a detection that bears it out
 _LEAST, _SMALL = 0.05, 0.12  # least lengths, relative to the short side: to be followed, and for a better outline
@@ -268,8 +269,9 @@ class Propagation:
 
 
 def _is_person(found: Detection) -> bool:
-    """Whether landmarks bear a detection out. Lone hands look too much alike to be followed; see `hand_tracks`."""
-    return found.has_joints or has_face(found) or bool(found.hands and with_head(found).head is not None)
+    """Whether landmarks bear a detection out. Lone hands and arms are left to `hand_tracks`."""
+    has_trunk = 4 * (found.cells == _TORSO).sum() >= found.silhouette.sum()
+    return found.has_joints or has_face(found) or bool(found.hands and has_trunk and with_head(found).head is not None)
 
 
 def _is_certain(person: Detection) -> bool:
