@@ -1,4 +1,4 @@
-"""Masks are followed through frames in which people are missed, merged or badly outlined."""
+"""Masks are followed through frames in which people are missed, or have merged."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -105,16 +105,18 @@ def test_a_shape_without_landmarks_is_not_followed() -> None:
 
 @pytest.mark.parametrize(("probability", "width"), [(0.9, 50), (0.1, 30)])
 def test_a_mask_grows_only_where_dinov2_sees_a_person(probability: float, width: int) -> None:
-    views = [clear((person(50), RED)), ([person(50)], [(person(50, width=50), RED)])]
+    one, two = person(50), person(80)
+    views = [clear((one, RED), (two, BLUE)), ([one, two], [(person(30, width=50), RED), (two, BLUE)])]
     assert mask_of(followed(views, probability=probability)[0])[100].sum() == width
 
 
-def test_a_chair_leaves_the_silhouette_but_not_the_cover_and_heads_and_hands_keep_their_names() -> None:
-    swollen = person(50, width=60)
-    swollen.cells[40:50, 50:] = HAND
-    (found,) = followed([clear((person(50), RED)), ([swollen], [(swollen, GREEN), (person(50), RED)])])
-    cells = found.within(whole(GRID))
-    assert (cells[120, 60], cells[120, 100], cells[55, 100], cells[95, 105]) == (LEG, FRINGE, HEAD[0], HAND)
+def test_a_limb_that_no_mask_has_stays_and_a_hand_that_changes_owner_keeps_its_name() -> None:
+    one, two = person(50), person(80)
+    hand = Detection(80, 90, np.full((10, 10), HAND, np.uint8), 0.8)
+    reaching = united(united(one, Detection(20, 80, np.full((6, 30), LEG, np.uint8), 0.8)), hand)
+    views = [clear((one, RED), (two, BLUE)), ([reaching, two], [(reaching, GREEN), (one, RED), (two, BLUE)])]
+    first, second = (each.within(whole(GRID)) for each in followed(views))
+    assert (first[82, 25], first[95, 85], second[95, 85]) == (LEG, FRINGE, HAND)
 
 
 def test_somebody_alone_and_in_plain_view_costs_no_look() -> None:

@@ -1,6 +1,6 @@
-"""Follows each person's mask from their last clear view, wherever single frames are in doubt.
+"""Follows each person's mask from their last clear view, while they are missed or touch somebody.
 
-Networks that see one frame lose somebody who is half hidden, merge those who touch, and take in a chair now and then.
+Networks that see one frame lose somebody who is half hidden, and merge those who touch.
 SAM 2 remembers what belongs to whom. As in DEVA (Cheng et al., ICCV 2023), detections say who there is, and renew that
 memory. No cell loses its cover or an owner, and heads and hands keep their names.
 """
@@ -36,7 +36,6 @@ from ..scene.scene import (
     union,
     whole,
 )
-from ..scene.strokes import cover_limbs
 from .close_ups import is_close_up
 from .heads import with_head
 from .instances import DETAILS
@@ -45,17 +44,16 @@ from .merging import with_landmarks_in
 from .opinion import Opinion
 from .plausibility import has_face, with_covered, with_former_head, without_joints
 from .tracking import Tracker, similarity, untracked
-from .tuning import CERTAIN, Tuning
+from .tuning import Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
 _MOST = 5  # people who are followed in a keyframe
 _SECONDS = 2.0  # for which a mask is followed without a detection that bears it out
-_LEAST, _SMALL = 0.05, 0.12  # least lengths, relative to the short side: to be followed, and for a better outline
+_LEAST = 0.05  # length of somebody who can be followed, relative to the short side
 _CONTEXT = 1.5  # side of a look, relative to their length
 _SHARED = 0.65  # IoU from which one look serves for two people
 _FAIR, _GOOD = 0.4, 0.6  # qualities of a mask, see `_credible`
 _AGREED, _SAME = 0.8, 0.5  # IoU from which a detection bears a mask out, and from which two masks show one person
-_STEADY = 1.25  # factor by which an area changes between keyframes, at most
 _RIM = 0.03  # by which two outlines differ, relative to the root of their area
 _PATCHES, _POSSIBLE = 144, 0.4  # of the look that names new cells, and their least probability of a person
 Classifier = Callable[[UInt8Array, int], PersonMaps]  # see `PersonClassifier`
@@ -136,7 +134,7 @@ class Propagation:
         self._present, self._settled = set[int](), set[int]()  # the tracks in the last keyframe, and in the last two
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
-        """A tracked keyframe with the masks of those who were missed, merged or badly outlined."""
+        """A tracked keyframe with the masks of those who were missed, or have merged."""
         self._advance(keyframe)
         frame, (keyframe, seen) = _Frame(finder, self._network, self._classifier), self._trial(keyframe, {})
         sought = {key: frame.find(self._followed[key]) for key in self._in_doubt(seen, keyframe.grid)}
@@ -171,22 +169,11 @@ class Propagation:
         }
 
     def _in_doubt(self, seen: Mapping[int, Detection], grid: tuple[int, int]) -> list[int]:
-        """Who is missed, and their neighbours; then others who touch; then who is uncertain, or swells or shrinks."""
+        """Who is missed, and their neighbours; then others who touch. Of anybody else, the detection is better."""
         places = {key: silhouettes([seen.get(key, each.person)], grid) for key, each in self._followed.items()}
-
-        def urgency(key: int) -> int:
-            last, near = self._followed[key], {other for other, each in places.items() if _touch(places[key], each)}
-            if not near <= {*seen}:
-                return 3
-            if near - {key}:
-                return 2
-            is_steady = 1 / _STEADY < places[key].sum() / last.person.silhouette.sum() < _STEADY
-            return int(last.length >= _SMALL * min(grid) and not (is_steady and _is_certain(seen[key])))
-
-        ranks = sorted(
-            ((urgency(key), int(each.sum()), key) for key, each in places.items() if each.any()), reverse=True
-        )
-        return [key for need, _, key in ranks[:_MOST] if need]
+        near = {key: {other for other, each in places.items() if _touch(own, each)} for key, own in places.items()}
+        doubts = (key for key, each in near.items() if each and (key not in seen or len(each) > 1))
+        return sorted(doubts, key=lambda key: (near[key] <= {*seen}, -places[key].sum()))[:_MOST]
 
     def _distinct(self, found: Mapping[int, _Found]) -> dict[int, _Found]:
         """Of two masks that show the same person, the less certain one goes. If it was lost already, that is final."""
@@ -274,10 +261,6 @@ def _is_person(found: Detection) -> bool:
     return found.has_joints or has_face(found) or bool(found.hands and has_trunk and with_head(found).head is not None)
 
 
-def _is_certain(person: Detection) -> bool:
-    return person.has_joints and person.score >= CERTAIN
-
-
 def _iou(one: Mask, other: Mask) -> float:
     return int((one & other).sum()) / max(1, int((one | other).sum()))
 
@@ -333,16 +316,10 @@ def _divided(found: Mapping[int, _Found], seen: Mapping[int, Detection]) -> dict
 def _with_mask(person: Detection, found: _Found, parts: UInt8Array, theirs: Mask) -> Detection:
     """Somebody with the mask that was found. parts, theirs: (rows, columns), the names of cells and others' masks.
 
-    It is too coarse for thin limbs, so these stay where joints show them. What they lose becomes their fringe.
+    They lose only what is another's, as a mask is too coarse for thin or fast limbs. That becomes their fringe.
     """
-    box = whole(parts.shape)
-    cells, stays = person.within(box), imaging.distance_transform(~found.mask) <= _rim_of(found.mask)
-    stays |= has_values(cells, DETAILS) | _is_certain(person)
-    if person.keypoints is not None:
-        cover_limbs(stays, person.keypoints)
-    is_lost = np.zeros_like(stays)
-    is_lost[slices(found.window)] = ~stays[slices(found.window)]
-    is_own = person.silhouette_in(box) & ~(is_lost | theirs | (found.mask & has_values(parts, DETAILS)))
+    cells = person.within(box := whole(parts.shape))
+    is_own = person.silhouette_in(box) & ~(theirs | (found.mask & has_values(parts, DETAILS)))
     cells = np.where(is_own, cells, np.where(found.mask & (parts > 0), parts, (cells > 0) * np.uint8(FRINGE)))
     new = cropped(cells, box, 0) or person
     return replace(person, left=new.left, top=new.top, cells=new.cells)
