@@ -159,10 +159,16 @@ def test_a_stranger_without_landmarks_does_not_inherit_a_track() -> None:
     assert [(each.track, iou(mask_of(each), mask_of(stranger))) for each in followed(views)] == [(1, 1)]
 
 
+def test_a_newcomer_in_the_same_clothes_who_gets_a_track_is_not_recognised() -> None:
+    stranger = replace(person(90), head=None)
+    views = [clear((person(50), RED)), clear((person(50), RED), (stranger, RED)), clear((stranger, RED))]
+    assert [(each.track, each.is_recognised) for each in followed(views)] == [(1, False)]
+
+
 def test_a_mask_keeps_the_tracks_of_people_whom_flow_would_exchange() -> None:
     before, (one, two) = clear((person(50), RED), (person(80), BLUE)), (person(80), person(50))
     people = followed([before, clear((one, RED), (two, BLUE))])
-    assert [(each.track, each.left) for each in people] == [(1, 80), (2, 50)]
+    assert [(each.track, each.left, each.is_recognised) for each in people] == [(1, 80, True), (2, 50, True)]
 
 
 @pytest.mark.parametrize(("part", "count"), [("torso", 1), ("arm", 0)])

@@ -131,7 +131,8 @@ class Propagation:
     def __init__(self, network: MaskTracker, classifier: Classifier, tuning: Tuning) -> None:
         self._network, self._classifier, self._tuning, self._tracker = network, classifier, tuning, Tracker(tuning)
         self._followed: dict[int, _Followed] = {}
-        self._present, self._settled = set[int](), set[int]()  # the tracks in the last keyframe, and in the last two
+        self._present: dict[int, Detection] = {}  # everybody in the last keyframe
+        self._settled = set[int]()  # those of them who were in the one before, too
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
         """A tracked keyframe with the masks of those who were missed, or have merged."""
@@ -140,13 +141,15 @@ class Propagation:
         sought = {key: frame.find(self._followed[key]) for key in self._in_doubt(seen, keyframe.grid)}
         found = self._distinct(_credible(sought, seen))
         # A mask that has jumped to somebody else must not hand them its track.
-        keyframe, seen = self._trial(keyframe, _divided(found, {key: seen[key] for key in self._settled & {*seen}}))
+        places, by_flow = _divided(found, {key: seen[key] for key in self._settled & {*seen}}), [*seen]
+        keyframe, seen = self._trial(keyframe, places)
+        seen = {key: self._checked(each, other) for (key, each), other in zip(seen.items(), by_flow, strict=True)}
         found = {key: each for key, each in found.items() if key in seen or self._is_recognised(key, each.mask, finder)}
         found = _divided({key: each for key, each in found.items() if self._is_apart(key, found, seen)}, seen)
         people = self._redrawn(seen, found, frame) if found else seen
         for person in people.values():
             self._remember(person, seen, found, frame, keyframe.time)
-        self._present, self._settled = {*people}, self._present & {*people}
+        self._present, self._settled = people, {*self._present} & {*people}
         result = *people.values(), *(each for each in keyframe.detections if each.label != PERSON)
         # If tracks learnt their colours from a division, it could drift from one person to the other.
         usual = {key: each.person.colours for key, each in self._followed.items() if key in found}
@@ -159,6 +162,13 @@ class Propagation:
         masks = {key: cropped(each.mask.view(np.uint8), whole(keyframe.grid), 0) for key, each in found.items()}
         keyframe = copy(self._tracker)(untracked(keyframe), {key: each for key, each in masks.items() if each})
         return keyframe, {each.track: each for each in keyframe.detections if each.label == PERSON}
+
+    def _checked(self, person: Detection, by_flow: int) -> Detection:
+        """If flow and a mask give somebody the tracks of two people in the same clothes, they may be either."""
+        if by_flow == person.track or by_flow not in self._present or person.track not in self._followed:
+            return person
+        likeness = similarity(self._followed[person.track].person.colours, self._present[by_flow].colours)
+        return replace(person, is_recognised=False) if likeness >= self._tuning.same_colours else person
 
     def _advance(self, keyframe: Keyframe) -> None:
         flow = flow_across(keyframe, backwards=False)
@@ -179,7 +189,7 @@ class Propagation:
         """Of two masks that show the same person, the less certain one goes. If it was lost already, that is final."""
         ranked = sorted(found, key=lambda key: (key in self._present, found[key].quality), reverse=True)
         doubles = {two for one, two in combinations(ranked, 2) if _iou(found[one].mask, found[two].mask) > _SAME}
-        self._followed = {key: each for key, each in self._followed.items() if key not in doubles - self._present}
+        self._followed = {key: each for key, each in self._followed.items() if key not in doubles - {*self._present}}
         return {key: found[key] for key in ranked if key not in doubles}
 
     def _is_recognised(self, key: int, mask: Mask, finder: Finder) -> bool:
