@@ -6,10 +6,14 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil.analysis.heads import head_of_face, head_of_pose
+from motionveil.analysis.heads import head_of_face, head_of_pose, with_head
 from motionveil.analysis.landmarks import Finder
 from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.rendering.heads import TALL
+from motionveil.scene.keypoints import Head
+from motionveil.scene.scene import HEAD, Detection
+
+from .test_smoothing import TORSO
 
 
 @pytest.mark.parametrize("degrees", [0, 45, 85, 95, 180, -90])
@@ -45,3 +49,10 @@ def test_a_single_frame_tells_whether_eyes_are_shut(index: int, eyes: int, is_mi
     frame = video.read()[1][:, :: -1 if is_mirrored else 1, ::-1].copy()
     (face,) = Finder.of(frame, LandmarkEstimator()).faces([])
     assert head_of_face(face).eyes == pytest.approx(eyes, abs=0.2)
+
+
+@pytest.mark.parametrize(("rows", "is_upright"), [(2, True), (60, False)])
+def test_a_body_above_a_head_turns_it_over_but_a_few_stray_cells_do_not(rows: int, is_upright: bool) -> None:
+    cells = np.full((rows + 40, 40), HEAD[0], np.uint8)
+    cells[:rows] = TORSO
+    assert (Head(*np.array(with_head(Detection(50, 50, cells, 0.9)).head)).down_y > 0) == is_upright

@@ -34,7 +34,9 @@ def with_head(person: Detection) -> Detection:
         return person
     centre, radius = centres[number] + person.box[:2], max(0.45 * float(np.sqrt(area)), 0.1 * size)
     body = points_of(person.silhouette & ~is_head, person)[::4] - centre
-    down = unit(unit(body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0)) + np.array([0, 0.4]))
+    # Only a body tells which way is down. A few stray cells around a head do not.
+    pull = 4 * body[np.linalg.norm(body, axis=1) < 4 * radius].sum(0) / (area * radius)
+    down = unit(pull / max(1.0, float(np.linalg.norm(pull))) + np.array([0, 0.4]))
     of_hair = float((person.cells[numbers == number] == HEAD[0]).mean())
     # A large face that looks at the camera would have been found.
     depth = max(4 * of_hair - 2.8, 1.0 if radius > FACE_SIZE else -np.inf)
