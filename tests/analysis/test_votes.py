@@ -9,9 +9,10 @@ from motionveil.analysis.votes import voted
 from motionveil.rendering.cover import cells_of
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, ELBOW, HANDS, HIP, KNEE, SHOULDER, VISIBLE, WRIST, Head
-from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe
+from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, united
 
 from .test_persistence import walker
+from .test_smoothing import TORSO
 
 
 def reaching() -> Detection:
@@ -85,6 +86,17 @@ def test_a_leg_at_rest_stays_although_both_joints_and_silhouette_lose_it_for_a_m
     cells[100 - walker().top :, : 78 - walker().left] = FRINGE
     person = at_rest([*[walker()] * 9, *[replace(walker(), keypoints=keypoints, cells=cells)] * 3, *[walker()] * 9])[10]
     assert np.array(person.keypoints)[ANKLE, 0] == pytest.approx(55, abs=2)
+
+
+@pytest.mark.parametrize("has_figure", [False, True])
+def test_an_arm_that_changes_owner_is_drawn_on_exactly_one(has_figure: bool) -> None:
+    body = Detection(20, 20, np.full((120, 60), TORSO, np.uint8), 0.9, track=1, number=1)
+    arm = Detection(80, 40, np.full((20, 70), TORSO, np.uint8), 0.9, track=2, number=2)
+    views = [(body, arm)] * 4 + [(united(body, arm), *[arm] * has_figure)] + [(body, arm)] * 4
+    flows, changed = np.zeros((1, 20, 20, 2), np.float32), np.zeros((200, 200), bool)
+    keyframe = [*voted(Keyframe(n, (n / 5,), flows, changed, each) for n, each in enumerate(views))][4]
+    drawn = [each.as_drawn(is_whole=True).silhouette_in((100, 45, 140, 55)).all() for each in keyframe.detections]
+    assert drawn == [False] * has_figure + [True]
 
 
 def with_head(x: float, radius: float = 12, eyes: float = 1) -> Detection:

@@ -21,10 +21,11 @@ def voted(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Yield keyframes whose limbs, outlines and heads are where most votes put them."""
     for keyframe, voters in with_voters(keyframes):
         grid, people, covered = keyframe.grid, [], union(keyframe.detections, keyframe.grid)
+        drawn = {each.track for each in keyframe.detections if is_drawn(each)}
         for person in keyframe.detections:
             # Outlines come first, as they weigh the votes for legs.
             if is_drawn(person) and not is_small(person):
-                person = with_calm_outline(person, voters, covered)
+                person = with_calm_outline(person, voters, covered, drawn)
             person = with_calm_limbs(person, voters, grid) if person.has_joints else person
             person = with_borrowed_hand(person, voters, keyframe) if is_drawn(person) else person
             people.append(with_calm_head(person, voters, grid) if is_drawn(person) else person)
