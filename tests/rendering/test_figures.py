@@ -96,6 +96,13 @@ def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) 
     assert (beside.any(), below.any()) == (not is_close_up, True)
 
 
+@pytest.mark.parametrize(("part", "is_drawn"), [("arm", True), ("torso", False)])
+def test_beside_a_face_in_close_up_only_a_raised_arm_stays(part: str, is_drawn: bool) -> None:
+    parts = np.zeros((160, 160), np.uint8)
+    parts[70:, 30:140], parts[10:90, 125:150] = (1 + BODY_PARTS.index(each) for each in ("torso", part))
+    assert picture_of(parts, head=Head(100, 55, 25, 0, 1, 0, 0, -1))[50, 157].any() == is_drawn
+
+
 def test_a_body_beside_a_distant_face_stays() -> None:
     assert block("torso", head=Head(100, 55, 25, 0, 1, 0, 0, -1), side=800)[55, 150].any()
 

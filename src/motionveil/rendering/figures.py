@@ -116,7 +116,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     whole, colours = part(range(1, FRINGE)), cv2.merge([np.full(window.shape, each, np.uint8) for each in outfit.top])
     shape, skin = whole.copy(), np.zeros_like(whole)
     if (head := pose.head) is not None:
-        shape = _without_head(shape, part(HEAD), head, pose, window, person.grid)
+        shape = _without_head(shape, part(HEAD), head, pose, cloth, window, person.grid)
     if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         if not is_lone_hand(person):  # the parts take a dark sleeve for a leg
             add_trousers(colours, part([_LEG]), window.paint(whole.copy(), least), cloth.waist, window, outfit[:2])
@@ -133,9 +133,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         if outfit.sleeves:
             clothe(skin, shape, colours, outfit.sleeves, window)
     elif head is not None:
-        arms = cv2.convertScaleAbs((4 * cloth.arms(window) - 1).clip(0, 1), alpha=255)
         add_trunk(window.paint(shape, least), head, cloth.waist.share, window)
-        shape = fitted_to_head(shape, head, window.paint(arms | part([_LEG]), _towards(pose.hands, head, 255)), window)
+        shape = fitted_to_head(shape, head, _arms(head, pose, cloth, window) | part([_LEG]), window)
     if pose.head is None and not pose.hands:
         colours = _with_hair(colours, part(HEAD), whole, person, size)
     sigma = max(0.6, (0.014 if pose.sides else 0.025 + _CALM * person.vagueness * (pose.head is None)) * size)
@@ -171,7 +170,7 @@ def _with_hair(colours: UInt8Array, head: UInt8Array, whole: UInt8Array, person:
 
 
 def _without_head(
-    shape: UInt8Array, cells: UInt8Array, head: Head, pose: Posture, window: Window, grid: tuple[int, int]
+    shape: UInt8Array, cells: UInt8Array, head: Head, pose: Posture, cloth: Cloth, window: Window, grid: tuple[int, int]
 ) -> UInt8Array:
     """A mask (h, w) of a silhouette without what the drawn head replaces. cells: the mask of the parts of a head."""
     size = float(np.sqrt(shape.sum() / 255)) / window.scale
@@ -184,14 +183,16 @@ def _without_head(
     shape = cv2.subtract(shape, cv2.min(cells, above))
     if pose.sides or head.eyes < 0 or head.down_y <= 0.8 or not is_close_up:
         return shape
-    # Beside an upright face in close-up is hair, a seat or somebody else, unless it leads to a hand.
-    return cv2.subtract(shape, window.paint(_above_shoulders(head, 1j, window), _towards(pose.hands, head, 0)))
+    # Beside an upright face in close-up is hair, a seat or somebody else, unless it is an arm.
+    return cv2.subtract(shape, cv2.subtract(_above_shoulders(head, 1j, window), _arms(head, pose, cloth, window)))
 
 
-def _towards(hands: Sequence[Float32Array], head: Head, value: int) -> Iterator[Stroke]:
-    """Yield strokes from the chest below a head to hands (21, 4), which are as wide as the arms may be."""
-    chest = complex(head.x, head.y + 3 * head.radius)
-    return (Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand)] * 2, value) for hand in hands)
+def _arms(head: Head, pose: Posture, cloth: Cloth, window: Window) -> UInt8Array:
+    """The mask (h, w) of the room for arms without joints: around their parts, and from each hand to the chest."""
+    near = blurred(cloth.arms(window), 0.15 * head.radius * window.scale)
+    chest, hands = complex(head.x, head.y + 3 * head.radius), ((each[0], size_of_hand(each)) for each in pose.hands)
+    strokes = (Stroke([complex(*wrist[:2]), chest], [palm / 2, palm]) for wrist, palm in hands)
+    return window.paint(cv2.convertScaleAbs((8 * near - 1.5).clip(0, 1), alpha=255), strokes)
 
 
 def _window(person: Silhouette, pose: Posture, more: Iterable[Stroke], scale: float) -> Window:

@@ -170,7 +170,8 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     loose = missed_limbs(shape, rest, envelope, UPPER_ARM * radius * window.scale, area)
     # A head that is too large would melt arms and legs.
     sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * area**0.5)
-    return cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
+    body = cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
+    return rounded(body, sigma / 2)
 
 
 def open_end(shape: UInt8Array, head: Head, legs: float, window: Window, grid: tuple[int, int]) -> Float32Array | None:
