@@ -391,3 +391,13 @@ def test_shoulders_alone_must_last_longer_than_a_whole_pose(has_limbs: bool) -> 
     keypoints[ELBOW:, 2] *= has_limbs
     people = [replace(walker(), keypoints=keypoints if 10 <= n < 18 else None) for n in range(30)]
     assert decided(people)[14].has_joints == has_limbs
+
+
+@pytest.mark.parametrize(("top", "rows", "has_head"), [(50, 80, True), (50, 30, False), (170, 30, True)])
+def test_a_head_that_only_the_parts_show_needs_a_body_unless_that_is_below_the_frame(
+    top: int, rows: int, has_head: bool
+) -> None:
+    cells = np.full((rows, 30), TORSO, np.uint8)
+    cells[:30] = HEAD[0]
+    people = decided([Detection(50, top, cells, 0.9, track=1, number=1) for _ in range(9)])
+    assert (people[4].head is not None) == has_head

@@ -47,6 +47,7 @@ from .people import is_cut_off
 from .plausibility import (
     has_face,
     has_loose_head,
+    may_have_body,
     may_lose_head,
     share_beyond_bones,
     share_under,
@@ -538,12 +539,13 @@ def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> De
 
 
 def _is_credible(guess: Head, known: _Witness | None, track: Sequence[_Witness]) -> bool:
-    """Whether a head from the parts has its usual size. If no face is known, a large one must show hair."""
+    """Whether a head from the parts has its usual size. If no face is known, it needs a body, and hair if large."""
     heads = [(_head_of(each), each.person) for each in ([known] if known else track) if each.person.head is not None]
     if not 1 / _HEAD_GROWTH < guess.radius / np.median([head.radius for head, _ in heads]) < _HEAD_GROWTH:
         return False
     has_hair = (share_under(head, person, HEAD[:1]) > _HAIR for head, person in heads)
-    return bool(known) or guess.radius <= FACE_SIZE or any(has_hair)
+    has_body = 2 * sum(may_have_body(head, person, track[0].grid) for head, person in heads) >= len(heads)
+    return bool(known) or (has_body and (guess.radius <= FACE_SIZE or any(has_hair)))
 
 
 def _is_taken(then: _Witness, now: _Witness) -> bool:
