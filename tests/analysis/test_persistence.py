@@ -400,4 +400,4 @@ def test_a_head_that_only_the_parts_show_needs_a_body_unless_that_is_below_the_f
     cells = np.full((rows, 30), TORSO, np.uint8)
     cells[:30] = HEAD[0]
     people = decided([Detection(50, top, cells, 0.9, track=1, number=1) for _ in range(9)])
-    assert (people[4].head is not None) == has_head
+    assert (people[4].head is not None, people[4].former_head is None) == (has_head, has_head)

@@ -1,6 +1,6 @@
 """Masks are followed through frames in which people are missed, or have merged."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
@@ -9,16 +9,20 @@ import numpy as np
 import pytest
 from scripts.fidelity import frames_at, references_of
 
-from motionveil import imaging
+from motionveil import Where, imaging
 from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.analyser import refine
 from motionveil.analysis.landmarks import with_colours
 from motionveil.analysis.propagation import Propagation
 from motionveil.analysis.tuning import Tuning
 from motionveil.networks.dinov2 import PersonMaps
 from motionveil.networks.sam2 import MaskTracker, Prediction
+from motionveil.rendering.selection import Selection
 from motionveil.scene.keypoints import BODY, HANDS, KEYPOINTS
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values, union, united, whole
+from motionveil.scene.storage import Description, Scene
 
+from ..conftest import clips_of
 from .test_contours import BLUE, GRID, LEG, RED, finder_of, iou, mask_of, person
 
 GREEN, HAND = (30, 200, 30), 1 + BODY_PARTS.index("hand")
@@ -43,15 +47,22 @@ class ColourTracker:
         return Prediction((features[0] == known).all(2) - np.float32(0.5), self.quality)
 
 
-def followed(views: Sequence[View], network: ColourTracker | None = None, probability: float = 0.9) -> list[Detection]:
-    """The people in the last of some keyframes, 0.2 s apart. probability: that of a person to DINOv2, everywhere."""
+def keyframes_of(
+    views: Sequence[View], network: ColourTracker | None = None, probability: float = 0.9
+) -> Iterator[Keyframe]:
+    """Yield keyframes with followed masks, 0.2 s apart. probability: that of a person to DINOv2, everywhere."""
     ones = np.ones((48, 48), np.float32)
     maps = PersonMaps(probability * ones, ones[..., None] * np.eye(10)[LEG - 1], np.zeros((48, 48, 2), np.float32))
     propagated = Propagation(cast("MaskTracker", network or ColourTracker()), lambda *_: maps, Tuning())
     for index, (detections, truth) in enumerate(views):
         finder, flows = finder_of(*truth), np.zeros((1, 25, 25, 2), np.float32) if index else None
         people = tuple(with_colours(each, finder.picture) for each in detections)
-        result = propagated(Keyframe(index, (0.2 * index,), flows, np.zeros(GRID, bool), people), finder)
+        yield propagated(Keyframe(index, (0.2 * index,), flows, np.zeros(GRID, bool), people), finder)
+
+
+def followed(views: Sequence[View], network: ColourTracker | None = None, probability: float = 0.9) -> list[Detection]:
+    """The people in the last of `keyframes_of`."""
+    *_, result = keyframes_of(views, network, probability)
     return sorted(result.detections, key=lambda each: each.track)
 
 
@@ -159,10 +170,20 @@ def test_a_stranger_without_landmarks_does_not_inherit_a_track() -> None:
     assert [(each.track, iou(mask_of(each), mask_of(stranger))) for each in followed(views)] == [(1, 1)]
 
 
-def test_a_newcomer_in_the_same_clothes_who_gets_a_track_is_not_recognised() -> None:
-    stranger = replace(person(90), head=None)
-    views = [clear((person(50), RED)), clear((person(50), RED), (stranger, RED)), clear((stranger, RED))]
-    assert [(each.track, each.is_recognised) for each in followed(views)] == [(1, False)]
+@pytest.mark.parametrize("trousers", [RED, BLUE])
+@pytest.mark.parametrize(("together", "missed"), [(0, 0), (1, 0), (5, 1)])
+def test_a_stranger_to_whom_a_mask_jumps_is_not_kept(trousers: Colour, together: int, missed: int) -> None:
+    kept, stranger = person(50), replace(person(90), head=None)
+    clothes = [(stranger, RED), (Detection(90, 110, stranger.cells[60:], 0.8), trousers)]
+    views = [clear((kept, RED))] * (5 - together) + [([kept, stranger], [(kept, RED), *clothes])] * together
+    views += [([], clothes)] * missed + [([stranger], clothes)] * 6
+    with Scene.begin(Description(None, *GRID, {"person": ""})) as scene:
+        scene.add(keyframes_of(views))
+        refine(scene, Tuning())
+        selection = Selection(Where(keep_people=(1,)), scene, labels=BODY_PARTS, margin=0.02)
+        cover = np.concatenate([*selection.stream(clips_of(np.zeros((len(views), *GRID, 3), np.uint8), rate=5))])
+    assert not cover[0][mask_of(kept)].any()
+    assert cover[-6:, mask_of(stranger)].all()
 
 
 def test_a_mask_keeps_the_tracks_of_people_whom_flow_would_exchange() -> None:

@@ -164,11 +164,12 @@ class Propagation:
         return keyframe, {each.track: each for each in keyframe.detections if each.label == PERSON}
 
     def _checked(self, person: Detection, by_flow: int) -> Detection:
-        """If flow and a mask give somebody the tracks of two people in the same clothes, they may be either."""
-        if by_flow == person.track or by_flow not in self._present or person.track not in self._followed:
+        """If a mask overrules the track that flow gives somebody, only their clothes can say that it is right."""
+        if by_flow == person.track or person.track not in self._followed:
             return person
-        likeness = similarity(self._followed[person.track].person.colours, self._present[by_flow].colours)
-        return replace(person, is_recognised=False) if likeness >= self._tuning.same_colours else person
+        rivals = self._followed[person.track].person, self._present.get(by_flow, person)
+        own, theirs = (similarity(person.colours, each.colours) for each in rivals)
+        return replace(person, is_recognised=own - theirs > 1 - self._tuning.same_colours)
 
     def _advance(self, keyframe: Keyframe) -> None:
         flow = flow_across(keyframe, backwards=False)
@@ -224,7 +225,10 @@ class Propagation:
             person = _with_mask(person, each, named, taken & ~each.mask)
             if key in seen or person.silhouette.any():
                 people[key] = with_colours(person, frame.finder.picture)
+        gone = [each for key, each in self._present.items() if key not in people]
         for key in (key for key in people if key not in seen):
+            if _host_of(found[key].mask, gone):  # the mask may have jumped to somebody else who is missed
+                people[key] = replace(people[key], is_recognised=False)
             host = _host_of(found[key].mask, (each for each in seen.values() if each.track in found))
             if host is not None:
                 host = host.with_landmarks_of(people[host.track])

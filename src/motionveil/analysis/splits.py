@@ -41,7 +41,10 @@ def rejoined(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe
                 names[new] = old
             elif new not in handovers:  # from here on, it may be anybody
                 del heirs[new]
-        named = (replace(each, track=names[key], is_recognised=key not in doubted) for key, each in found.items())
+        named = (
+            replace(each, track=names[key], is_recognised=each.is_recognised and key not in doubted)
+            for key, each in found.items()
+        )
         yield replace(keyframe, detections=tuple(named))
         heirs |= handovers
 
