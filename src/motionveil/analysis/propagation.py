@@ -164,12 +164,22 @@ class Propagation:
         return keyframe, {each.track: each for each in keyframe.detections if each.label == PERSON}
 
     def _checked(self, person: Detection, by_flow: int) -> Detection:
-        """If a mask overrules the track that flow gives somebody, only their clothes can say that it is right."""
+        """Doubt a track that a mask gives somebody against the flow, if it has jumped or a neighbour looks the same."""
         if by_flow == person.track or person.track not in self._followed:
             return person
-        rivals = self._followed[person.track].person, self._present.get(by_flow, person)
-        own, theirs = (similarity(person.colours, each.colours) for each in rivals)
-        return replace(person, is_recognised=own - theirs > 1 - self._tuning.same_colours)
+        last, rival, alike = self._followed[person.track].person, self._present.get(by_flow), self._tuning.same_colours
+        if rival and by_flow in self._settled:  # refinement tells those in other clothes apart
+            is_in_doubt = similarity(last.colours, rival.colours) >= alike
+        else:
+            own, theirs = (similarity(person.colours, each.colours) for each in (last, rival or person))
+            is_in_doubt = self._has_jumped(person) and own - theirs <= 1 - alike
+        return replace(person, is_recognised=False) if is_in_doubt else person
+
+    def _has_jumped(self, person: Detection) -> bool:
+        """Whether no more than a sliver of somebody who is followed lies where flow expects them."""
+        last = self._followed[person.track].person
+        shared = (last.silhouette_in(person.box) & person.silhouette).sum()
+        return bool(shared < self._tuning.sliver * min(last.silhouette.sum(), person.silhouette.sum()))
 
     def _advance(self, keyframe: Keyframe) -> None:
         flow = flow_across(keyframe, backwards=False)
@@ -227,7 +237,7 @@ class Propagation:
                 people[key] = with_colours(person, frame.finder.picture)
         gone = [each for key, each in self._present.items() if key not in people]
         for key in (key for key in people if key not in seen):
-            if _host_of(found[key].mask, gone):  # the mask may have jumped to somebody else who is missed
+            if self._has_jumped(people[key]) and _host_of(found[key].mask, gone):  # they may be missed too
                 people[key] = replace(people[key], is_recognised=False)
             host = _host_of(found[key].mask, (each for each in seen.values() if each.track in found))
             if host is not None:
