@@ -73,6 +73,13 @@ def test_saliency_of_openvino_equals_that_of_torch(
     assert cosines(exact, found).mean() <= tolerance
 
 
+def test_a_file_runs_in_f32_unless_it_allows_bf16(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(import_openvino().Core, "get_property", lambda *_: ["FP32", "BF16"])
+    assert load_network(ENCODER_PATH).engine.endswith("f32")
+    assert load_network(FileSource(ENCODER_PATH, allows_bf16=True)).engine.endswith("bf16")
+    assert load_network(ENCODER_PATH, precision="bf16").engine.endswith("bf16")
+
+
 def test_converted_networks_are_kept(images: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("MOTIONVEIL_CACHE", str(tmp_path))
     first, second = Built("kept"), Built("kept")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -58,13 +59,14 @@ class PersonClassifier:
     """Tells people from things, in any pose and orientation. threads: see `load_network`."""
 
     def __init__(self, *, threads: int | None = None) -> None:
-        self._trunk = load_network(FileSource(TRUNK_PATH, OWNERS_TOKENS, dynamic=True, compact=True), threads=threads)
-        self._head = load_network(FileSource(HEAD_PATH, dynamic=True), threads=threads)
-        self._clutter = load_network(FileSource(CLUTTER_PATH, dynamic=True), threads=threads)
-        self._owners = load_network(FileSource(OWNERS_PATH, dynamic=True), threads=threads)
-        self._held = load_network(FileSource(HELD_PATH, dynamic=True), threads=threads)
-        self._contours = load_network(FileSource(CONTOURS_PATH, dynamic=True), threads=threads)
-        self._joints = load_network(FileSource(JOINTS_PATH, dynamic=True), threads=threads)
+        source, load = partial(FileSource, dynamic=True, allows_bf16=True), partial(load_network, threads=threads)
+        self._trunk = load(source(TRUNK_PATH, OWNERS_TOKENS, compact=True))
+        self._head = load(source(HEAD_PATH))
+        self._clutter = load(source(CLUTTER_PATH))
+        self._owners = load(source(OWNERS_PATH))
+        self._held = load(source(HELD_PATH))
+        self._contours = load(source(CONTOURS_PATH))
+        self._joints = load(source(JOINTS_PATH))
         self._probes = load_file(PROBES_PATH)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
@@ -136,5 +138,5 @@ def load_descriptors(layer: int, *, precision: str = "auto", threads: int | None
     """
     if not 0 <= layer < BLOCKS:
         raise OptionError(f"this network has layers 0 to {BLOCKS - 1}, not {layer}")
-    source = FileSource(TRUNK_PATH, (f"tokens_{layer}",), dynamic=True)
+    source = FileSource(TRUNK_PATH, (f"tokens_{layer}",), dynamic=True, allows_bf16=True)
     return _Descriptors(load_network(source, precision=precision, threads=threads))

@@ -27,7 +27,7 @@ class MaskTracker:
     """SAM 2 with a memory of two frames. It holds no state. threads: see `load_network`."""
 
     def __init__(self, *, threads: int | None = None) -> None:
-        self._encoder = load_network(FileSource(ENCODER_PATH, compact=True), threads=threads)
+        self._encoder = load_network(FileSource(ENCODER_PATH, compact=True, allows_bf16=True), threads=threads)
         self._memory, self._decoder = (load_network(each, threads=threads) for each in (MEMORY_PATH, DECODER_PATH))
 
     def encode(self, image: UInt8Array) -> Features:

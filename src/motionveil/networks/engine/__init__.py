@@ -55,6 +55,7 @@ class FileSource:
     outputs: tuple[str, ...] = ()  # names of values to return instead of the network's own outputs
     dynamic: bool = False  # compile it once for all input sizes, which runs a little slower
     compact: bool = False  # keep 8-bit matrices as they are in memory, which changes the last digits of results
+    allows_bf16: bool = False  # its results were compared with those in f32, and hardly differ
     data: bytes | None = None  # used in place of the file
 
     @property
@@ -89,7 +90,7 @@ def load_network(
     Args:
         source: A file, or a torch module.
         engine: A name in `ENGINES`, or 'auto': torch if it can use a GPU, otherwise OpenVINO.
-        precision: 'auto' selects bf16 where the CPU supports it, otherwise f32.
+        precision: 'auto' selects bf16 if the CPU supports it, and a file `allows_bf16`; otherwise f32.
         threads: Number of CPU threads; None for all.
 
     Raises:

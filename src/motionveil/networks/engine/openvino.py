@@ -1,4 +1,4 @@
-"""Inference with OpenVINO: bfloat16 where the CPU supports it. Torch modules are converted.
+"""Inference with OpenVINO: bfloat16 where the CPU and the network allow it. Torch modules are converted.
 
 Compiled networks are kept in a cache: one folder per entry, with a checksum, written atomically.
 """
@@ -60,7 +60,10 @@ class OpenVINONetwork:
             raise OptionError("f16 requires a GPU; on a CPU choose auto, bf16 or f32")
         floats = precision
         if precision == "auto":
-            floats = "bf16" if "BF16" in self._core.get_property("CPU", "OPTIMIZATION_CAPABILITIES") else "f32"
+            # In bf16, SAM's decoder misjudges its masks, and the pose network's heatmaps are off by a fifth.
+            is_allowed = isinstance(source, ModuleSource) or source.allows_bf16
+            is_supported = "BF16" in self._core.get_property("CPU", "OPTIMIZATION_CAPABILITIES")
+            floats = "bf16" if is_allowed and is_supported else "f32"
         hints: dict[str, Any] = {"INFERENCE_PRECISION_HINT": floats, "PERFORMANCE_HINT": "LATENCY"}
         hints["ENABLE_CPU_PINNING"] = False  # otherwise several processes crowd onto the first cores
         if self._is_dynamic:
