@@ -63,6 +63,11 @@ def test_nobody_is_drawn_on_a_car_that_passes_in_front_of_them(changed: Box, is_
     assert has_figure(refined([somebody(), None, None, None, somebody()], changed)[2]) == is_drawn
 
 
+@pytest.mark.parametrize("index", range(3, 9))
+def test_one_missed_keyframe_leaves_the_figure_however_its_times_are_rounded(index: int) -> None:
+    assert has_figure(refined([*[somebody()] * index, None, *[somebody()] * 3], whole(GRID))[index])
+
+
 def test_a_head_stays_covered_just_before_and_after_a_track() -> None:
     first, *_, last = refined([None, somebody(), somebody(), None], whole(GRID))
     for each in first, last:

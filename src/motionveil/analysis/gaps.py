@@ -148,7 +148,7 @@ def _followed(
         return None
     # What is uncertain is covered, but no figure is made up for it.
     is_evident = not is_behind and presence >= (_Presence.POSSIBLE if is_brief else _Presence.EVIDENT)
-    is_evident |= gap is not None and pause <= tuning.hold  # nobody vanishes for an instant
+    is_evident |= pause <= min(INSTANT, tuning.gap_seconds)  # nobody vanishes for an instant
     assumed = place = replace(_with_named_head(place, last.seen), is_glimpse=place.is_glimpse or not is_evident)
     ways = []
     if gap is not None:  # flow lags behind those who are small and fast
