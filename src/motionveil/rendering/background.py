@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial, reduce
+from functools import reduce
 from itertools import islice, takewhile
 
 import cv2
@@ -17,6 +17,7 @@ from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, union
 from .camera import View, largest_shift, rescaled
 from .cover import cells_of, close_slivers, cover_landmarks
 from .inpainting import inpainted, inpainted_along_edges
+from .mosaic import Mosaic, transformed
 
 _ALL = range(1, FRINGE + 1)
 _SIDE = 720  # the largest short side of a plate, in pixels
@@ -36,7 +37,7 @@ AHEAD, _STEP = 30.0, 0.45  # seconds for which the future is searched, and betwe
 _FREE_KEYFRAMES, _FREE_FRAMES = 4, 12
 _LOOSE = 4.0  # cells of parallax up to which a later view still adds to a plate
 _SHEAR = 1.06  # ratio of the axes of a map from which it fits only the floor, and would tilt the walls
-_SLACK = 0.7  # cells by which a plate may lag behind the camera, as each move blurs it
+_SLACK = 0.7  # cells by which a plate may lag behind the camera, so that one at rest is not resampled
 _PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which a measurement is rejected
 _ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after which a view is no longer in its place
 _RIM = 3  # cells around those silhouettes
@@ -70,13 +71,8 @@ def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
 
 
 def _warped(values: imaging.Map, matrix: Float32Array, grid: tuple[int, ...]) -> imaging.Map:
-    """A picture of any size, moved by a map (3, 3) to its cells. What is known of a plate does not wear away."""
-    warp = partial(cv2.warpAffine, values, rescaled(matrix, grid, values.shape)[:2], values.shape[1::-1])
-    smooth = warp(flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
-    if values.shape[2:] != (4,):
-        return smooth
-    is_known = cv2.extractChannel(smooth, 3) == 255
-    return cv2.copyTo(smooth, is_known.view(np.uint8), warp(flags=cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP))
+    """A picture of any size, moved by a map (3, 3) to its cells."""
+    return transformed(values, rescaled(matrix, grid, values.shape), values.shape)
 
 
 def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float) -> Iterator[UInt8Array]:
@@ -172,6 +168,7 @@ class CleanPlate:
 
     def __init__(self) -> None:
         self._plate: UInt8Array | None = None
+        self._mosaic = Mosaic((1, 1))
         self._view: View | None = None  # that to which the plate is aligned
         self._last: tuple[UInt8Array, Mask] | None = None  # the last result, and what was filled in it
         self._leads = np.zeros((1, 1), np.float32)  # by square, in frames
@@ -192,7 +189,7 @@ class CleanPlate:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
             self._view, self._last, self._free = View(image, hidden), None, np.zeros(hidden.shape, np.uint8)
             self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
-            self._drift, self._speed = np.zeros(hidden.shape, np.float32), 0.0
+            self._mosaic, self._drift, self._speed = Mosaic(size), np.zeros(hidden.shape, np.float32), 0.0
         else:
             motion = _camera_flow(flow, hidden)
             plate = self._moved(plate, View(image, hidden), _matrix(motion, hidden.shape))
@@ -233,7 +230,7 @@ class CleanPlate:
                 _warped(self._last[0], matrix, grid),
                 _warped(self._last[1] * np.uint8(255), matrix, grid) == 255,
             )
-        plate = _warped(plate, matrix, grid)
+        plate = self._mosaic.moved(plate, rescaled(matrix, grid, plate.shape))
         self._drift = _warped(self._drift, matrix, grid) + np.float32(shift if measured is None else 0)
         # What was moved far by guesses is forgotten. It would be a ghost, as `_trust` checks only the rim of a cover.
         if (is_adrift := self._drift > _ADRIFT * min(grid)).any():
