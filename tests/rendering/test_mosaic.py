@@ -43,6 +43,13 @@ def test_what_is_added_or_erased_stays_so() -> None:
     assert (plate[:, -15:, 3] == 0).all()
 
 
+def test_what_has_left_the_view_does_not_come_back() -> None:
+    mosaic = Mosaic(SIZE)
+    plate = mosaic.moved(mosaic.moved(wall(), step(x=5)), step(x=-5))
+    assert (plate[:, :5] == 0).all()
+    assert (plate[:, 5:] == wall()[:, 5:]).all()
+
+
 def test_the_background_of_a_shaking_camera_stays_sharp_under_a_cover() -> None:
     hidden, still, plate = np.zeros(SIZE, bool), np.zeros((24, 32, 2), np.float32), CleanPlate()
     for index in range(80):

@@ -43,8 +43,9 @@ class Mosaic:
         matrix: (3, 3), from the pixels of that view to those of the plate.
         """
         back, shape = np.linalg.pinv(self._inset @ self._rest), self._canvas.shape
-        is_changed = cv2.bitwise_not(cv2.inRange(plate, self._last, self._last))
-        cv2.copyTo(transformed(plate, back, shape), transformed(is_changed, back, shape) & 128, self._canvas)
+        # What is out of view goes. It may be somebody who was missed, and nothing could erase it there.
+        stays = transformed(np.asarray(cv2.inRange(plate, self._last, self._last)), back, shape) >= 128
+        cv2.copyTo(transformed(plate, back, shape), (~stays).view(np.uint8), self._canvas)
         self._rest = self._rest @ matrix
         if largest_shift(self._rest, self._size) > self._border:
             self._follow()
@@ -53,11 +54,12 @@ class Mosaic:
 
     def _follow(self) -> None:
         centre = np.array([*np.divide(self._size[::-1], 2), 1])
-        step = _shift(*np.rint(self._rest @ centre - centre)[:2])
-        if largest_shift(np.linalg.inv(step) @ self._rest, self._size) > self._border / 2:  # a zoom or a roll
-            step = self._rest
-        self._canvas = transformed(self._canvas, self._inset @ step @ np.linalg.inv(self._inset), self._canvas.shape)
-        self._rest = np.linalg.pinv(step) @ self._rest
+        x, y, _ = np.rint(self._rest @ centre - centre)
+        step, rest = _shift(x, y), _shift(-x, -y) @ self._rest
+        if largest_shift(rest, self._size) > self._border / 2:  # a zoom or a roll
+            step, rest = self._rest, _shift(0, 0)
+        matrix = self._inset @ step @ _shift(-self._border, -self._border)
+        self._canvas, self._rest = transformed(self._canvas, matrix, self._canvas.shape), rest
 
 
 def _shift(x: float, y: float) -> Float32Array:
