@@ -58,7 +58,7 @@ class Mosaic:
         step, rest = _shift(x, y), _shift(-x, -y) @ self._rest
         if largest_shift(rest, self._size) > self._border / 2:  # a zoom or a roll
             step, rest = self._rest, _shift(0, 0)
-        matrix = self._inset @ step @ _shift(-self._border, -self._border)
+        matrix = np.asarray(self._inset @ step @ _shift(-self._border, -self._border), np.float32)
         self._canvas, self._rest = transformed(self._canvas, matrix, self._canvas.shape), rest
 
 
