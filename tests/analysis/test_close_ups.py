@@ -89,3 +89,30 @@ def test_somebody_whom_the_second_head_misses_keeps_their_silhouette() -> None:
 def test_an_arm_is_told_from_a_table_that_makes_up_most_of_its_silhouette() -> None:
     arm_and_table = replace(close_up(TORSO), left=50)
     assert corrected(opinion_of(TORSO, beside=0.3), arm_and_table).cells[90, [20, 120]].tolist() == [TORSO, FRINGE]
+
+
+def owners_of(core: float) -> OwnerMaps:
+    """This logit in the left half, and nobody in the right one."""
+    logits = np.tile(np.repeat(np.array([core, -6], np.float32), 25), (50, 1))
+    return OwnerMaps(logits, np.zeros((25, 25, 16), np.float32))
+
+
+def test_a_close_up_does_not_cover_what_is_clearly_a_table_but_keeps_a_rim() -> None:
+    (person,) = with_close_ups([close_up(TORSO)], opinion_of(TORSO, beside=0.01), owners_of(8))
+    assert person.within((0, 90, 150, 91))[0, [50, 102, 130]].tolist() == [TORSO, FRINGE, 0]
+    assert person.cells[:, -1].any()
+
+
+@pytest.mark.parametrize(
+    ("person", "core", "beside"),
+    [
+        (close_up(TORSO), 2, 0.01),
+        (close_up(TORSO), 8, 0.6),
+        (close_up(CHEEK), 8, 0.01),
+        (close_up(HAND), 8, 0.01),
+        (replace(close_up(TORSO), left=9, top=9), 8, 0.01),
+    ],
+    ids=["seen faintly", "the heads disagree", "a face", "a hand", "no close-up"],
+)
+def test_in_doubt_all_of_the_cover_stays(person: Detection, core: float, beside: float) -> None:
+    assert with_close_ups([person], opinion_of(TORSO, beside), owners_of(core))[0].within(person.box).all()

@@ -1,4 +1,4 @@
-"""Corrects people in close-up. Their cover as a whole stays the same.
+"""Corrects people in close-up. They lose only cover that is clearly background, and only if they are seen clearly.
 
 The segmenter sees only a piece of them at a time: it takes a fist for a head, trousers for a top, and a table for
 their lap. The pose network fails too. DINOv2 sees them whole, and its patches are fine enough at that size.
@@ -12,9 +12,9 @@ from dataclasses import replace
 import numpy as np
 
 from .. import imaging
-from .._core.types import BODY_PARTS, Float32Array
+from .._core.types import BODY_PARTS, Float32Array, Mask
 from ..networks.dinov2 import OwnerMaps
-from ..scene.scene import FRINGE, HEAD, Detection, has_values, slices, whole
+from ..scene.scene import FRINGE, HEAD, Detection, cropped, has_values, slices, whole
 from .opinion import Opinion
 from .plausibility import has_face, within_frame
 
@@ -22,6 +22,8 @@ _LARGE = 4.0  # least root of the area of somebody whom DINOv2 can outline, in p
 _HUGE = 0.12  # share of the frame from which it does so better than the pose network
 _PRIOR, _LEVEL = 0.5, 1.0  # in logits: the weight of the segmenter's outline, and the highest level of DINOv2's
 _CORE = 85  # percentile of the logits in a silhouette
+_VACANT = -3.0, 0.4  # the logit of one head of DINOv2, and the probability of the other, below which nobody is there
+_RIM = 0.45  # patches by which its outlines may err
 _HEAD, _MAYBE = 0.4, 0.2  # probabilities of a head
 _AROUND = 3.0  # patches around the core of a large head that may be more of it
 _OF_LEGS = 0.15  # least share of legs in somebody who shows them
@@ -39,10 +41,11 @@ def has_close_ups(people: Sequence[Detection], opinion: Opinion) -> bool:
 def with_close_ups(people: Sequence[Detection], opinion: Opinion, owners: OwnerMaps) -> list[Detection]:
     """The people in a frame, with DINOv2's outlines and parts for close-ups and the large without joints."""
     people, logits = [*people], imaging.resize_map(owners.logits, opinion.grid)
+    is_vacant = imaging.distance_transform((logits < _VACANT[0]) & (opinion.person < _VACANT[1])) > _RIM * opinion.patch
     for index, person in enumerate(people):
         if _is_unclear(person, opinion) or is_close_up(person, opinion.grid):
-            others = [each for each in people if each is not person]
-            people[index] = _redrawn(person, others, opinion, logits[slices(person.box)])
+            others, box = [each for each in people if each is not person], slices(person.box)
+            people[index] = _redrawn(person, others, opinion, logits[box], is_vacant[box])
     return people
 
 
@@ -69,7 +72,9 @@ def has_sure_joints(person: Detection) -> bool:
     return within_frame(person).has_joints and bool(person.score >= _SURE or has_face(person) or has_legs)
 
 
-def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, logits: Float32Array) -> Detection:
+def _redrawn(
+    person: Detection, others: Sequence[Detection], opinion: Opinion, logits: Float32Array, is_vacant: Mask
+) -> Detection:
     local, cells = opinion.within(person.box), person.cells
     # A head in their fringe may be that of a neighbour who was missed.
     is_taken = np.any([local.head >= _HEAD, *(each.silhouette_in(person.box) for each in others)], 0)
@@ -87,4 +92,8 @@ def _redrawn(person: Detection, others: Sequence[Detection], opinion: Opinion, l
     is_near = imaging.distance_transform(no_head)[slices(person.box)] <= _AROUND * opinion.patch
     is_head = has_values(cells, HEAD) & (is_near | (local.head >= _MAYBE) | has_sure_joints(person))
     stays = has_values(cells, [0, *_FACE, _HAND]) | is_head | (inside & (local.bound < 0.5))
-    return replace(person, cells=np.where(stays, cells, np.where(inside, local.parts, np.uint8(FRINGE))))
+    cells = np.where(stays, cells, np.where(inside, local.parts, np.uint8(FRINGE)))
+    if level >= _LEVEL and is_close_up(person, opinion.grid):  # of others, DINOv2 may miss a whole limb
+        cells[is_vacant & (cells == FRINGE)] = 0
+    tight = cropped(cells, person.box, 0) or person
+    return replace(person, left=tight.left, top=tight.top, cells=tight.cells)
