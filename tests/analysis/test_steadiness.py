@@ -12,7 +12,7 @@ from motionveil.analysis.fingers import without_stray_hands
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import scene_frames
-from motionveil.scene.keypoints import BODY, HANDS, WRIST
+from motionveil.scene.keypoints import BODY, HANDS, HIP, WRIST
 from motionveil.scene.scene import Detection
 
 from .test_fingers import waving
@@ -87,3 +87,24 @@ def test_a_fleeting_shape_is_only_covered(shape: Detection, seen: range, is_draw
     (found,) = [*without_enclosed(keyframes)][10].detections
     assert found.is_glimpse != is_drawn
     assert np.array_equal(found.cells, shape.cells)
+
+
+@pytest.mark.parametrize(
+    ("left", "top", "is_hand", "is_drawn"),
+    [(52, 55, True, False), (66, 55, True, True), (66, 55, False, False), (130, 55, False, True)],
+    ids=["on an arm", "a hand before a trunk", "on a trunk", "apart"],
+)
+def test_what_other_figures_show_is_not_drawn_again(left: int, top: int, is_hand: bool, is_drawn: bool) -> None:
+    hand = np.array(person(group=HANDS[0]).keypoints)
+    shape = Detection(left, top, np.ones((15, 5), np.uint8), 0.9, track=2, number=2, keypoints=hand, is_hand=is_hand)
+    keyframes = (replace(each, detections=(*each.detections, shape)) for each in keyframes_of([upright()] * 9))
+    body, found = [*without_enclosed(keyframes)][4].detections
+    assert (body.is_glimpse, found.is_glimpse) == (False, not is_drawn)
+    assert np.array_equal(found.cells, shape.cells)
+
+
+def upright() -> Detection:
+    """Somebody whose arms hang down at x = 55 and 85."""
+    keypoints = np.array(walker().keypoints)
+    keypoints[WRIST:HIP, :2] = np.tile([(55, 100), (85, 100)], ((HIP - WRIST) // 2, 1))
+    return replace(walker(), number=1, keypoints=keypoints)

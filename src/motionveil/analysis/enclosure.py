@@ -1,6 +1,7 @@
-"""A shape without head or limbs gets no figure if it is fleeting, or enclosed by other people. It stays covered.
+"""A shape without head or joints gets no figure if it is fleeting, or lies on or between others. It stays covered.
 
-Such a shape is a post, a bag, the dark gap between heads, or a glimpse of somebody. Drawn, it would look like none.
+Such a shape is a post, a bag, the dark gap between heads, crossed arms, or a glimpse of somebody. Drawn, it would look
+like none.
 """
 
 from __future__ import annotations
@@ -14,19 +15,22 @@ import numpy as np
 
 from ..imaging import dilate
 from ..scene.context import with_context
-from ..scene.scene import Detection, Keyframe, intersection
+from ..scene.scene import Detection, Keyframe, intersection, silhouettes, whole
+from ..scene.strokes import cover_limbs
 from .tuning import CERTAIN, INSTANT
 from .votes.voters import is_drawn
 
 _SECONDS = 3.0  # before and after, over which a track is judged
 _FLEETING = 1.0  # seconds for which an uncertain shape must last
 _RIM, _ENCLOSED = 3, 0.35  # cells around a silhouette, and the mean share of them from which others enclose it
+_DOUBLE = 0.6  # mean share of a silhouette from which other figures show it already
 
 
 class _Measured(NamedTuple):
     time: float
     keyframe: Keyframe
     shares: dict[int, float]  # by track, see `_enclosure`; -1 for those with landmarks
+    overlaps: dict[int, float]  # by track, see `_overlap`; only for those without head and joints
 
 
 def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
@@ -35,6 +39,8 @@ def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
         shares = {key: np.array([each.shares[key] for each in near if key in each.shares]) for key in now.shares}
         enclosed = {key for key, each in shares.items() if each.min() >= 0 and each.mean() > _ENCLOSED}
         enclosed |= {key for key in now.shares if _is_fleeting(key, now, near)}
+        moment = [each.overlaps for each in near if abs(each.time - now.time) <= INSTANT]
+        enclosed |= {key for key in now.overlaps if np.mean([each[key] for each in moment if key in each]) > _DOUBLE}
         # An assumed glimpse would lose the margin around its head.
         people = (
             replace(each, is_glimpse=True, is_assumed=False) if each.track in enclosed else each
@@ -62,7 +68,17 @@ def _measured(keyframe: Keyframe) -> _Measured:
     people = [*filter(is_drawn, keyframe.detections)]
     known = [each for each in people if each.head is not None or each.keypoints is not None]
     shares = {each.track: -1.0 if each in known else _enclosure(each, known) for each in people}
-    return _Measured(keyframe.time, keyframe, shares)
+    bodies, shapes = [each for each in people if each.has_joints], (each for each in people if each.head is None)
+    overlaps = {each.track: _overlap(each, bodies, keyframe.grid) for each in shapes if not each.has_joints}
+    return _Measured(keyframe.time, keyframe, shares, overlaps)
+
+
+def _overlap(shape: Detection, bodies: Sequence[Detection], grid: tuple[int, int]) -> float:
+    """The share of a silhouette that lies on the limbs of others and, unless it is a hand in front, on their bodies."""
+    theirs = silhouettes(() if shape.is_hand else bodies, grid)
+    for each in bodies:
+        cover_limbs(theirs, np.array(each.keypoints))
+    return float(theirs[shape.silhouette_in(whole(grid))].mean())
 
 
 def _enclosure(person: Detection, others: Sequence[Detection]) -> float:
