@@ -355,6 +355,22 @@ def test_a_head_does_not_leap_from_the_way_of_somebody_who_walks() -> None:
     assert now.within((120, 57, 121, 58)).item() in HEAD  # they may have ducked
 
 
+@pytest.mark.parametrize(("index", "x"), [(10, 70), (0, None), (20, None)])
+def test_a_head_does_not_follow_a_mask_that_passes_to_somebody_else(index: int, x: int | None) -> None:
+    people = [replace(walker(), keypoints=None, head=standing().head)] * 21
+    head = np.array(Head(*np.array(standing().head))._replace(x=160), np.float32)
+    people[index] = replace(walker(left=90), keypoints=None, head=head)
+    (now,) = [*unblinking(keyframes_of(people), Tuning())][index].detections
+    assert (None if now.head is None else now.head[0]) == x
+    assert now.within((160, 32, 161, 33)).item() in HEAD
+
+
+@pytest.mark.parametrize(("count", "stays"), [(8, False), (16, True)])
+def test_a_head_that_only_the_parts_show_must_last_a_second(count: int, stays: bool) -> None:
+    trunk = replace(with_hair(0), cells=with_hair(0).cells * (with_hair(0).cells == TORSO))
+    assert (decided([trunk] * 15 + [with_hair(0)] * count + [trunk] * 15)[19].head is not None) == stays
+
+
 def test_nobody_turns_over_between_gaps_in_their_joints() -> None:
     people = [replace(walker(), cells=np.full((140, 60), TORSO + 1, np.uint8)) for _ in range(31)]
     assert people[15].keypoints is not None

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import product
+from itertools import pairwise, product
 from typing import NamedTuple
 
 import cv2
@@ -67,9 +67,11 @@ _SIZE_SECONDS = 1.5  # before and after, over which they are averaged
 _ROLL = 0.7  # least cosine of the angle between them
 _TWITCH = 35.0  # degrees of tilt, or half those of a turn, from which a head is far from another
 _LEAP = 0.75  # the same for its place, in its radii
+_AFAR = 3.0  # radii by which a step of a head does not exceed twice the next one
 _HAIR = 0.1  # least share of a head that the segmenter calls hair, if it is seen from behind
 _MISSED, _ALONE = -0.6, 0.2  # the evidence of a landmark that is not found, and of one with none to compare it to
 _SHOULDERS = 0.5  # at most, that of joints without any limb
+_OUTLINE = 0.45  # that of a head that only the parts show; they take a dark shoulder for one, for up to a second
 _PROTRUDING = 3.0  # that of an arm that sticks out of a body, which hides it for the rest of a stride
 _CLOSE_UP = 0.15  # length of an upper arm, relative to the height of the frame, from which its hand should be found
 _EDGE = 0.25  # upper arms from the lower edge, within which an elbow may as well lie beyond it
@@ -463,17 +465,30 @@ def _without_twitch(head: Head, track: Sequence[_Witness], index: int) -> Head:
     return head
 
 
-def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head:
-    """A head does not leap from its way for an instant, unless its body does too."""
-    near = [each for each in track[max(0, index - 1) : index + 2] if each.person.head is not None]
+def _without_leap(head: Head, track: Sequence[_Witness], index: int) -> Head | None:
+    """A head does not leap from its way for an instant, unless a body with joints does too.
+
+    Without joints, it does not come from afar either: the mask has passed to somebody else.
+    """
+    now, near = track[index], [each for each in track[max(0, index - 1) : index + 2] if each.person.head is not None]
+    if len(near) == 2 and not now.person.has_joints:
+        onwards = track[index :: 1 if near[0] is now else -1][:3]
+        return None if _is_from_afar([_head_of(each) for each in onwards if each.person.head is not None]) else head
     if len(near) < 3 or near[2].time - near[0].time > 2 * INSTANT:
         return head
     places = np.array([_head_of(each)[:2] for each in near])
-    for one, now, two in (places / head.radius, (places - [each.centre for each in near]) / head.radius):
-        if not max(np.hypot(*(one - two)), _LEAP) < min(np.hypot(*(now - one)), np.hypot(*(now - two))):
+    on_body = places - [each.centre * now.person.has_joints for each in near]
+    for one, here, two in (places / head.radius, on_body / head.radius):
+        if not max(np.hypot(*(one - two)), _LEAP) < min(np.hypot(*(here - one)), np.hypot(*(here - two))):
             return head
     x, y = (float(np.interp(near[1].time, [near[0].time, near[2].time], each)) for each in places[::2].T)
     return head._replace(x=x, y=y)
+
+
+def _is_from_afar(heads: Sequence[Head]) -> bool:
+    """Whether the first of three heads is much farther from the second than their pace explains."""
+    steps = [np.hypot(one.x - two.x, one.y - two.y) for one, two in pairwise(heads)]
+    return len(steps) == 2 and bool(steps[0] > 2 * steps[1] + _AFAR * heads[0].radius)
 
 
 def _is_headless(track: Sequence[_Witness], index: int) -> bool:
@@ -506,7 +521,9 @@ def _for_head(now: _Witness, last: _Witness | None, keyframe: Keyframe) -> float
     if Head(*head).eyes < 0 and (now.person.is_assumed or last.person.is_assumed):  # a copy confirms no guess
         return _ALONE
     slip = _slip(head[None, :2], before[None, :2], now.centre - last.centre, keyframe)
-    return 1.0 if slip < min(head[2], before[2]) and _are_alike(Head(*head), Head(*before)) else _MISSED
+    if slip < min(head[2], before[2]) and _are_alike(Head(*head), Head(*before)):
+        return 1.0 if Head(*head).eyes >= 0 else _OUTLINE
+    return _MISSED
 
 
 def _are_alike(head: Head, other: Head) -> bool:
