@@ -20,6 +20,7 @@ from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
+from .confirmation import Confirmation
 from .contours import with_contours
 from .exposure import brightened, gain_of
 from .gaps import carried
@@ -101,13 +102,13 @@ class Analyser:
             return
         (frames, copies), classifier = fork(frames_of(clips, self.tuning)), self.people.classifier
         propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
-        with_second_look = SecondLook(classifier.probe)
+        with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
         for keyframe in self._at_first_look(frames):
             finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
-            yield with_exact_hands(fused(posed, finder), finder)
+            yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)

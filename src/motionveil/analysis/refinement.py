@@ -47,6 +47,7 @@ class Summary:
     last_index: int = -1
     quality: float = 0.0  # of the best sighting
     score: float = 0.0  # the highest
+    is_confirmed: bool = False  # whether it has a convincing detection that is no glimpse, see `Confirmation`
     histogram: Float32Array | None = None  # the sum of those of its detections
     first_colours: Float32Array | None = None  # those of its first detection
     last_colours: Float32Array | None = None
@@ -54,7 +55,7 @@ class Summary:
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
     weighted_handedness: float = 0.0  # the same by size, as a sliver at the edge of the frame tells little
-    belonging: int = 0  # how much more often it is a piece of somebody else than not, see `with_pieces`
+    belonging: int = 0  # how much more often it is a glimpse than not, as is a piece of somebody; see `with_pieces`
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
     turns: tuple[int, ...] = ()  # pieces that lie within it; they may be a stranger in the same clothes
     doubted: float = np.inf  # the time from which all of it may be, see `rejoined`
@@ -109,6 +110,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             continues = before is not None and summary.last_index == before.index
             summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
+            summary.is_confirmed |= each.score >= tuning.convincing and not each.is_glimpse
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += (handedness := _handedness(each))
@@ -168,9 +170,10 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.doubted = min(track.doubted, piece.doubted)
         track.belonging += piece.belonging
         track.has_landmarks |= piece.has_landmarks
+        track.is_confirmed |= piece.is_confirmed
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
-    people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
+    people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_confirmed)
     for number, person in enumerate((each for each in people if not each.is_fragment(resolved, tuning)), 1):
         person.number = number
     return resolved

@@ -1,0 +1,61 @@
+"""DINOv2 must once see somebody where only the segmenter does."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from motionveil.analysis.confirmation import Confirmation
+from motionveil.analysis.gaps import carried
+from motionveil.analysis.refinement import Summary, resolve, summarise
+from motionveil.analysis.tuning import Tuning
+from motionveil.networks.dinov2 import PersonMaps
+from motionveil.scene.scene import Detection
+
+from .test_contours import finder_of
+from .test_plausibility import standing
+from .test_smoothing import TORSO, keyframes_of
+
+BOTTLE = Detection(90, 120, np.full((30, 10), TORSO, np.uint8), 0.55, track=1)
+
+
+def outcome(shape: Detection, probabilities: Sequence[float]) -> tuple[int, int, Detection]:
+    """The number of a shape that is seen ten times, the looks at it, and its cover two seconds after it is lost."""
+    looks = list[float]()
+
+    def classifier(crop: np.ndarray, patches: int) -> PersonMaps:
+        looks.append(probabilities[min(len(looks), len(probabilities) - 1)])
+        return PersonMaps(np.full((36, 36), looks[-1], np.float32), *np.zeros((2, 36, 36, 10), np.float32))
+
+    confirmed, summaries = Confirmation(classifier, Tuning()), dict[int, Summary]()
+    seen = (each if each.index < 10 else replace(each, detections=()) for each in keyframes_of([shape] * 30))
+    keyframes = [*summarise((confirmed(each, finder_of()) for each in seen), summaries, Tuning())]
+    summaries = resolve(summaries, Tuning())
+    return summaries[1].number, len(looks), [*carried(keyframes, summaries, Tuning())][-1].detections[0]
+
+
+def test_what_dinov2_never_sees_gets_no_figure_but_stays_covered() -> None:
+    number, looks, cover = outcome(BOTTLE, [0.1])
+    assert (number, looks) == (0, 10)
+    assert cover.within(BOTTLE.box).all()
+
+
+def test_one_confirmation_holds_for_the_whole_track() -> None:
+    assert outcome(BOTTLE, [0.1] * 3 + [0.6, 0.1])[:2] == (1, 4)
+
+
+@pytest.mark.parametrize(
+    "person",
+    [
+        replace(BOTTLE, score=0.7),
+        replace(BOTTLE, cells=np.full((30, 100), TORSO, np.uint8)),
+        replace(BOTTLE, head=standing(eyes=0.5).head),
+        replace(BOTTLE, keypoints=standing().keypoints),
+    ],
+    ids=["certain", "large, as under a blanket", "with a face", "with fingers"],
+)
+def test_other_evidence_needs_no_look(person: Detection) -> None:
+    assert outcome(person, [0.0])[:2] == (1, 0)
