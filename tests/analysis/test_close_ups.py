@@ -110,9 +110,11 @@ def test_a_close_up_does_not_cover_what_is_clearly_a_table_but_keeps_a_rim() -> 
         (close_up(TORSO), 8, 0.6),
         (close_up(CHEEK), 8, 0.01),
         (close_up(HAND), 8, 0.01),
+        (close_up(HAIR), 8, 0.01),
+        (close_up(1 + BODY_PARTS.index("arm")), 8, 0.01),
         (replace(close_up(TORSO), left=9, top=9), 8, 0.01),
     ],
-    ids=["seen faintly", "the heads disagree", "a face", "a hand", "no close-up"],
+    ids=["seen faintly", "the heads disagree", "a face", "a hand", "hair", "an arm", "no close-up"],
 )
 def test_in_doubt_all_of_the_cover_stays(person: Detection, core: float, beside: float) -> None:
     assert with_close_ups([person], opinion_of(TORSO, beside), owners_of(core))[0].within(person.box).all()

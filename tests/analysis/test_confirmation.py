@@ -10,8 +10,9 @@ import pytest
 
 from motionveil.analysis.confirmation import Confirmation
 from motionveil.analysis.gaps import carried
-from motionveil.analysis.refinement import Summary, resolve, summarise
+from motionveil.analysis.refinement import Summary, numbered, resolve, summarise
 from motionveil.analysis.tuning import Tuning
+from motionveil.analysis.votes.voters import is_drawn
 from motionveil.networks.dinov2 import PersonMaps
 from motionveil.scene.scene import Detection
 
@@ -22,8 +23,8 @@ from .test_smoothing import TORSO, keyframes_of
 BOTTLE = Detection(90, 120, np.full((30, 10), TORSO, np.uint8), 0.55, track=1)
 
 
-def outcome(shape: Detection, probabilities: Sequence[float]) -> tuple[int, int, Detection]:
-    """The number of a shape that is seen ten times, the looks at it, and its cover two seconds after it is lost."""
+def outcome(shape: Detection, probabilities: Sequence[float]) -> tuple[bool, int, Detection]:
+    """Whether a shape that is seen ten times is drawn, the looks at it, and its cover two seconds after it is lost."""
     looks = list[float]()
 
     def classifier(crop: np.ndarray, patches: int) -> PersonMaps:
@@ -34,17 +35,19 @@ def outcome(shape: Detection, probabilities: Sequence[float]) -> tuple[int, int,
     seen = (each if each.index < 10 else replace(each, detections=()) for each in keyframes_of([shape] * 30))
     keyframes = [*summarise((confirmed(each, finder_of()) for each in seen), summaries, Tuning())]
     summaries = resolve(summaries, Tuning())
-    return summaries[1].number, len(looks), [*carried(keyframes, summaries, Tuning())][-1].detections[0]
+    found = [numbered(each, summaries, Tuning()).detections[0] for each in carried(keyframes, summaries, Tuning())]
+    return any(map(is_drawn, found)), len(looks), found[-1]
 
 
 def test_what_dinov2_never_sees_gets_no_figure_but_stays_covered() -> None:
-    number, looks, cover = outcome(BOTTLE, [0.1])
-    assert (number, looks) == (0, 10)
+    has_figure, looks, cover = outcome(BOTTLE, [0.1])
+    assert (has_figure, looks) == (False, 10)
+    assert cover.number == 1  # or it would be nobody's rival, and held things could uncover it
     assert cover.within(BOTTLE.box).all()
 
 
 def test_one_confirmation_holds_for_the_whole_track() -> None:
-    assert outcome(BOTTLE, [0.1] * 3 + [0.6, 0.1])[:2] == (1, 4)
+    assert outcome(BOTTLE, [0.1] * 7 + [0.6, 0.1])[:2] == (True, 8)
 
 
 @pytest.mark.parametrize(
@@ -58,4 +61,4 @@ def test_one_confirmation_holds_for_the_whole_track() -> None:
     ids=["certain", "large, as under a blanket", "with a face", "with fingers"],
 )
 def test_other_evidence_needs_no_look(person: Detection) -> None:
-    assert outcome(person, [0.0])[:2] == (1, 0)
+    assert outcome(person, [0.0])[:2] == (True, 0)

@@ -368,7 +368,8 @@ def test_a_head_does_not_follow_a_mask_that_passes_to_somebody_else(index: int, 
 @pytest.mark.parametrize(("count", "stays"), [(8, False), (16, True)])
 def test_a_head_that_only_the_parts_show_must_last_a_second(count: int, stays: bool) -> None:
     trunk = replace(with_hair(0), cells=with_hair(0).cells * (with_hair(0).cells == TORSO))
-    assert (decided([trunk] * 15 + [with_hair(0)] * count + [trunk] * 15)[19].head is not None) == stays
+    now = decided([trunk] * 15 + [with_hair(0)] * count + [trunk] * 15)[19]
+    assert (now.head is not None, now.former_head is not None) == (stays, not stays)
 
 
 def test_nobody_turns_over_between_gaps_in_their_joints() -> None:

@@ -103,6 +103,12 @@ def test_what_other_figures_show_is_not_drawn_again(left: int, top: int, is_hand
     assert np.array_equal(found.cells, shape.cells)
 
 
+def test_a_guessed_shape_without_a_figure_cannot_be_kept_visible() -> None:
+    shape = Detection(66, 55, np.ones((15, 5), np.uint8), 0.9, track=2, number=2, is_assumed=True)
+    keyframes = (replace(each, detections=(*each.detections, shape)) for each in keyframes_of([upright()] * 9))
+    assert [each.is_recognised for each in [*without_enclosed(keyframes)][4].detections] == [True, False]
+
+
 def upright() -> Detection:
     """Somebody whose arms hang down at x = 55 and 85."""
     keypoints = np.array(walker().keypoints)

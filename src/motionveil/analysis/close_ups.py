@@ -29,7 +29,7 @@ _AROUND = 3.0  # patches around the core of a large head that may be more of it
 _OF_LEGS = 0.15  # least share of legs in somebody who shows them
 _SURE = 0.75  # score of somebody in plain view
 _FACE = [1 + BODY_PARTS.index(name) for name in ("forehead", "eyes", "cheek", "lips")]
-_HAND, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "leg"))
+_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 
 
 def has_close_ups(people: Sequence[Detection], opinion: Opinion) -> bool:
@@ -94,6 +94,6 @@ def _redrawn(
     stays = has_values(cells, [0, *_FACE, _HAND]) | is_head | (inside & (local.bound < 0.5))
     cells = np.where(stays, cells, np.where(inside, local.parts, np.uint8(FRINGE)))
     if level >= _LEVEL and is_close_up(person, opinion.grid):  # of others, DINOv2 may miss a whole limb
-        cells[is_vacant & (cells == FRINGE)] = 0
+        cells[is_vacant & (cells == FRINGE) & ~has_values(person.cells, [*HEAD, _ARM])] = 0
     tight = cropped(cells, person.box, 0) or person
     return replace(person, left=tight.left, top=tight.top, cells=tight.cells)

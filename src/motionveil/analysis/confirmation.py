@@ -21,23 +21,23 @@ _POSSIBLE = 0.3  # mean probability of a person in a silhouette from which DINOv
 
 
 class Confirmation:
-    """The confirmed tracks of one video. Call it with each tracked keyframe in turn."""
+    """The confirmed tracks of one stretch of a video. Call it with each tracked keyframe in turn."""
 
     def __init__(self, classifier: Classifier, tuning: Tuning) -> None:
         self._classifier, self._tuning, self._confirmed = classifier, tuning, set[int]()
 
     def __call__(self, keyframe: Keyframe, finder: Finder) -> Keyframe:
-        """A keyframe in which uncertain people are glimpses, until DINOv2 has once seen somebody in their track."""
+        """A keyframe with lower scores in tracks that are not confirmed yet: enough for a cover, not for a figure."""
         return replace(keyframe, detections=tuple(self._judged(each, finder) for each in keyframe.detections))
 
     def _judged(self, person: Detection, finder: Finder) -> Detection:
         if person.label != PERSON or person.track in self._confirmed or person.score < self._tuning.convincing:
             return person
         is_evident = person.score >= CERTAIN or has_face(person) or person.hands or not is_distant(person, finder.grid)
-        if is_evident or self._probability(person, finder) >= _POSSIBLE:
+        if is_evident or not person.silhouette.any() or self._probability(person, finder) >= _POSSIBLE:
             self._confirmed.add(person.track)
             return person
-        return replace(person, is_glimpse=True)
+        return replace(person, score=self._tuning.convincing)
 
     def _probability(self, person: Detection, finder: Finder) -> float:
         square = square_of_silhouette(person, _ROOM)

@@ -41,12 +41,13 @@ def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
         enclosed |= {key for key in now.shares if _is_fleeting(key, now, near)}
         moment = [each.overlaps for each in near if abs(each.time - now.time) <= INSTANT]
         enclosed |= {key for key in now.overlaps if np.mean([each[key] for each in moment if key in each]) > _DOUBLE}
-        # An assumed glimpse would lose the margin around its head.
-        people = (
-            replace(each, is_glimpse=True, is_assumed=False) if each.track in enclosed else each
-            for each in now.keyframe.detections
-        )
+        people = (_as_glimpse(each) if each.track in enclosed else each for each in now.keyframe.detections)
         yield replace(now.keyframe, detections=tuple(people))
+
+
+def _as_glimpse(shape: Detection) -> Detection:
+    """An assumed glimpse would lose the margin around its head. But a guessed place must never be kept visible."""
+    return replace(shape, is_glimpse=True, is_assumed=False, is_recognised=shape.is_recognised and not shape.is_assumed)
 
 
 def _is_fleeting(key: int, now: _Measured, near: Sequence[_Measured]) -> bool:
@@ -78,7 +79,8 @@ def _overlap(shape: Detection, bodies: Sequence[Detection], grid: tuple[int, int
     theirs = silhouettes(() if shape.is_hand else bodies, grid)
     for each in bodies:
         cover_limbs(theirs, np.array(each.keypoints))
-    return float(theirs[shape.silhouette_in(whole(grid))].mean())
+    own = shape.silhouette_in(whole(grid))
+    return float(theirs[own].sum() / max(1, own.sum()))
 
 
 def _enclosure(person: Detection, others: Sequence[Detection]) -> float:

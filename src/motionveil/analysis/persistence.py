@@ -552,8 +552,9 @@ def _with_lasting_head(track: Sequence[_Witness], index: int, cost: float) -> De
         guesses = filter(None, [own if is_steady else None, *(_carried(each, now, None) for each in nearest[:1])])
         heads += [each for each in guesses if each.eyes >= 0 or _is_credible(each, known, track)]
     head = next(filter(None, heads), None)
-    is_loose = head is None and own is not None and lasts and not may_have_body(own, now.person, now.grid)
-    person = with_former_head(now.person, now.person.head if is_loose else None, now.grid)
+    is_loose = own is not None and lasts and not may_have_body(own, now.person, now.grid)
+    may_be_real = head is None and (is_loose or (is_steady and not lasts))
+    person = with_former_head(now.person, now.person.head if may_be_real else None, now.grid)
     return within_frame(replace(person, head=None if head is None else np.array(head, np.float32)))
 
 

@@ -47,7 +47,6 @@ class Summary:
     last_index: int = -1
     quality: float = 0.0  # of the best sighting
     score: float = 0.0  # the highest
-    is_confirmed: bool = False  # whether it has a convincing detection that is no glimpse, see `Confirmation`
     histogram: Float32Array | None = None  # the sum of those of its detections
     first_colours: Float32Array | None = None  # those of its first detection
     last_colours: Float32Array | None = None
@@ -55,7 +54,7 @@ class Summary:
     occluded: set[float] = field(default_factory=set)  # the times at which it was last seen before it vanished so
     handedness: float = 0.0  # how much more often it shows fingers alone than a head or a torso
     weighted_handedness: float = 0.0  # the same by size, as a sliver at the edge of the frame tells little
-    belonging: int = 0  # how much more often it is a glimpse than not, as is a piece of somebody; see `with_pieces`
+    belonging: int = 0  # how much more often it is a piece of somebody else than not, see `with_pieces`
     has_landmarks: bool = False  # whether it ever shows joints, fingers or a face
     turns: tuple[int, ...] = ()  # pieces that lie within it; they may be a stranger in the same clothes
     doubted: float = np.inf  # the time from which all of it may be, see `rejoined`
@@ -110,7 +109,6 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             continues = before is not None and summary.last_index == before.index
             summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
-            summary.is_confirmed |= each.score >= tuning.convincing and not each.is_glimpse
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += (handedness := _handedness(each))
@@ -170,10 +168,9 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.doubted = min(track.doubted, piece.doubted)
         track.belonging += piece.belonging
         track.has_landmarks |= piece.has_landmarks
-        track.is_confirmed |= piece.is_confirmed
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
-    people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_confirmed)
+    people = (each for each in dict.fromkeys(resolved.values()) if each.label == PERSON and each.is_convincing(tuning))
     for number, person in enumerate((each for each in people if not each.is_fragment(resolved, tuning)), 1):
         person.number = number
     return resolved
@@ -280,14 +277,18 @@ def _fills_gap(piece: Detection, time: float, track: Summary, tuning: Tuning) ->
 
 
 def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:
-    """Give people their numbers, and mark those who look more like somebody else who is there."""
+    """Give people their numbers, and mark those who look more like somebody else who is there.
+
+    Those who only just convince get no figure, see `Confirmation`.
+    """
     present = [summaries[each.track] for each in keyframe.detections]
     usual = [each.colours for each in present if each.number]
     detections = []
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        each = replace(each, is_hand=max(summary.handedness, summary.weighted_handedness) > 0)
+        is_glimpse = each.is_glimpse or (summary.number > 0 and summary.score <= tuning.convincing)
+        each = replace(each, is_hand=max(summary.handedness, summary.weighted_handedness) > 0, is_glimpse=is_glimpse)
         detections.append(replace(each, number=summary.number, is_recognised=each.is_recognised and is_recognised))
     return replace(keyframe, detections=tuple(detections))
 

@@ -34,7 +34,7 @@ class Tuning:
     patience: float = 1.0  # for which a track waits, and is looked for closely
 
     # Refinement
-    convincing: float = 0.5  # best score from which a track is a person
+    convincing: float = 0.5  # best score from which a track is a person, and above which they get a figure
     lasting_seconds: float = 0.5  # for which joints and heads must be borne out, to be drawn
     join_seconds: float = 4.0  # longest pause between two pieces of one track, or behind somebody else
     join_speed: float = 1.5  # heights per second between such pieces, unless they overlap; a walker has about 0.8
