@@ -78,8 +78,9 @@ def test_a_rejected_hand_stays_covered_if_another_was_rejected_before(parts: lis
         (person(), range(8, 14), True),
         (person(), range(10, 12), False),
         (replace(person(), cells=np.ones((150, 60), np.uint8)), range(10, 12), True),
+        (replace(walker(), is_assumed=True), range(10, 11), False),
     ],
-    ids=["fleeting", "lasting", "from the start", "with joints", "certain", "certain flash", "near"],
+    ids=["fleeting", "lasting", "from the start", "with joints", "certain", "certain flash", "near", "a single guess"],
 )
 def test_a_fleeting_shape_is_only_covered(shape: Detection, seen: range, is_drawn: bool) -> None:
     keyframes = keyframes_of([replace(shape, number=1)] * 21)
