@@ -109,7 +109,8 @@ def test_twenty_kills_of_workers_and_drivers_lose_nothing(
             time.sleep(chance.uniform(0.5, 5))
             assert driver.poll() is None
             driver.kill()
-        assert {path.name for path in tmp_path.glob("[!.]*")} <= {f"{target.stem}.scene.unfinished"}
+        left = {path.name.removesuffix("-journal") for path in tmp_path.glob("[!.]*")}  # SQLite's, if killed in a write
+        assert left <= {f"{target.stem}.scene.unfinished"}
         assert verb == "analyse" or not any(b"SQLite" in path.read_bytes() for path in tmp_path.iterdir())
     assert start("analyse", "-o", scene).wait() == 0
     with Scene.open(scene) as result:
