@@ -30,7 +30,7 @@ class _Measured(NamedTuple):
     time: float
     keyframe: Keyframe
     shares: dict[int, float]  # by track, see `_enclosure`; -1 for those with landmarks
-    overlaps: dict[int, float]  # by track, see `_overlap`; only for those without head and joints
+    overlaps: dict[int, float]  # by track, see `_overlaps`; only for those without head and joints
 
 
 def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
@@ -71,18 +71,19 @@ def _measured(keyframe: Keyframe) -> _Measured:
     people = [*filter(is_drawn, keyframe.detections)]
     known = [each for each in people if each.head is not None or each.keypoints is not None]
     shares = {each.track: -1.0 if each in known else _enclosure(each, known) for each in people}
-    bodies, shapes = [each for each in people if each.has_joints], (each for each in people if each.head is None)
-    overlaps = {each.track: _overlap(each, bodies, keyframe.grid) for each in shapes if not each.has_joints}
-    return _Measured(keyframe.time, keyframe, shares, overlaps)
+    return _Measured(keyframe.time, keyframe, shares, dict(_overlaps(people, keyframe.grid)))
 
 
-def _overlap(shape: Detection, bodies: Sequence[Detection], grid: tuple[int, int]) -> float:
-    """The share of a silhouette that lies on the limbs of others and, unless it is a hand in front, on their bodies."""
-    theirs = silhouettes(() if shape.is_hand else bodies, grid)
+def _overlaps(people: Sequence[Detection], grid: tuple[int, int]) -> Iterator[tuple[int, float]]:
+    """Yield the track of each shape, and its share on others' limbs and, unless it is a hand in front, their bodies."""
+    shapes = [each for each in people if each.head is None and not each.has_joints]
+    bodies, limbs = [each for each in people if shapes and each.has_joints], np.zeros(grid, bool)
     for each in bodies:
-        cover_limbs(theirs, np.array(each.keypoints))
-    own = shape.silhouette_in(whole(grid))
-    return float(theirs[own].sum() / max(1, own.sum()))
+        cover_limbs(limbs, np.array(each.keypoints))
+    figures = limbs | silhouettes(bodies, grid)
+    for each in shapes:
+        own = each.silhouette_in(whole(grid))
+        yield each.track, float((limbs if each.is_hand else figures)[own].sum() / max(1, own.sum()))
 
 
 def _enclosure(person: Detection, others: Sequence[Detection]) -> float:
