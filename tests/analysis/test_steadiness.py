@@ -17,6 +17,7 @@ from motionveil.scene.scene import Detection
 
 from .test_fingers import waving
 from .test_persistence import walker
+from .test_plausibility import standing
 from .test_smoothing import keyframes_of, person
 from .test_verification import cover_of
 
@@ -78,9 +79,8 @@ def test_a_rejected_hand_stays_covered_if_another_was_rejected_before(parts: lis
         (person(), range(8, 14), True),
         (person(), range(10, 12), False),
         (replace(person(), cells=np.ones((150, 60), np.uint8)), range(10, 12), True),
-        (replace(walker(), is_assumed=True), range(10, 11), False),
     ],
-    ids=["fleeting", "lasting", "from the start", "with joints", "certain", "certain flash", "near", "a single guess"],
+    ids=["fleeting", "lasting", "from the start", "with joints", "certain", "certain flash", "near"],
 )
 def test_a_fleeting_shape_is_only_covered(shape: Detection, seen: range, is_drawn: bool) -> None:
     keyframes = keyframes_of([replace(shape, number=1)] * 21)
@@ -115,3 +115,14 @@ def upright() -> Detection:
     keypoints = np.array(walker().keypoints)
     keypoints[WRIST:HIP, :2] = np.tile([(55, 100), (85, 100)], ((HIP - WRIST) // 2, 1))
     return replace(walker(), number=1, keypoints=keypoints)
+
+
+@pytest.mark.parametrize("is_glimpse", [False, True])
+def test_a_steady_head_is_drawn_through_a_miss_only_if_it_is_drawn_around_it(is_glimpse: bool) -> None:
+    seen = replace(walker(), number=1, head=standing().head, is_glimpse=is_glimpse)
+    people = [seen] * 5 + [replace(seen, is_assumed=True, is_glimpse=True).with_landmarks_of(None)] + [seen] * 5
+    head = np.array([160, *np.array(seen.head)[1:]], np.float32)
+    other = replace(walker(left=90), track=2, number=2, head=head)
+    others = (replace(each, detections=(*each.detections, other)) for each in keyframes_of(people))
+    now = [*smoothed(others, Tuning())][5].detections[0]
+    assert (not now.is_glimpse and now.silhouette.any()) != is_glimpse

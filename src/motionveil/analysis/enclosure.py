@@ -55,11 +55,9 @@ def _is_fleeting(key: int, now: _Measured, near: Sequence[_Measured]) -> bool:
     index = [each.keyframe for each in near].index(now.keyframe)
     before, after = (len([*takewhile(lambda each: key in each.shares, near[index::way])]) for way in (-1, 1))
     run = near[index - before + 1 : index + after]
-    seen = [one for each in run for one in each.keyframe.detections if one.track == key]
-    if len(run) == 1 < len(near) and seen[0].is_assumed:  # its landmarks are guesses too
-        return True
     if before > index or index + after == len(near) or any(each.shares[key] < 0 for each in run):
         return False
+    seen = [one for each in run for one in each.keyframe.detections if one.track == key]
     is_cut = any(each.keyframe.flows is None for each in (run[0], near[index + after]))
     is_certain = seen[0].is_hand or np.mean([each.score for each in seen]) >= CERTAIN
     is_near = any(each.score >= CERTAIN and 2 * each.silhouette.any(1).sum() > now.keyframe.grid[0] for each in seen)

@@ -261,7 +261,9 @@ def _smoothed(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
             for each in keyframe.detections
         ):
             person = _with_whole_body(person, track)
-        if (head := _steady_head(track)) is not None:
+        # A head would make a figure of a guess, even if they have none before and after.
+        is_shown = person.silhouette.any() or any(is_drawn(each) for _, each in track)
+        if is_shown and (head := _steady_head(track)) is not None:
             has_its_size = person.head is not None and 1 / GROWTH < person.head[2] / head[2] < GROWTH
             is_borne_out = person.has_joints and person.is_recognised and has_its_size
             is_own = person.head is not None and person.head[-2] >= 0 and (is_borne_out or _is_at(person.head, head))
