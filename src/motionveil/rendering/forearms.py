@@ -19,6 +19,7 @@ _ELSEWHERE = 0.5  # evidence of a forearm on parts other than arms and hands
 _STIFFNESS = 3.0  # of a wrist: the concentration of a von Mises prior around the axis of its hand
 _CLASP = 0.3, 0.55  # evidence with which a second forearm stays, and with which it appears
 _ALONE = 0.04  # claim of a lone hand to its own sleeve
+_JOINTED = 0.5  # that of somebody to a forearm that their joints have shown
 _SETTLING, _OWNING = 0.06, 1.5  # seconds over which directions and claims are averaged
 # These lengths are in palms.
 _LENGTH, _RADIUS = 2.4, 0.27  # of a forearm
@@ -74,7 +75,9 @@ class Forearms:
                 owner = arm.owner if arm.owner in found and not is_lone_hand(person) else person.number
                 if owner != person.number or not posture_of(person, None, ()).has_joints:  # or it is out of their reach
                     found[max(owner, person.number, key=[*found].index)].append(arm)  # neither may hide it
-        self._last, self._time = [arm for each in found.values() for arm in each], time
+        self._last = [arm for each in found.values() for arm in each]
+        self._last += (arm for person in filter(shows_fingers, people) for arm in _jointed(person, seconds))
+        self._time = time
         return [found[each.number] for each in people]
 
 
@@ -87,6 +90,17 @@ def is_lone_hand(person: Silhouette) -> bool:
 def shows_fingers(person: Silhouette) -> bool:
     """Whether one of somebody's hands has landmarks."""
     return person.keypoints is not None and bool(person.keypoints[BODY.stop :, 2].max() >= VISIBLE)
+
+
+def _jointed(person: Silhouette, seconds: float) -> Iterator[Forearm]:
+    """Yield the forearms that joints show, so that their hands keep their owner when the joints are lost."""
+    for side in posture_of(person, None, ()).limbs:
+        if side.hand is not None and side.opacity:
+            _, elbow, wrist, _ = side.arm
+            palm, claims = max(size_of_hand(side.hand), 1.0), {person.number: _JOINTED * _OWNING / seconds}
+            yield Forearm(
+                side.hand, wrist, direction(elbow - wrist), min(abs(elbow - wrist), _LENGTH * palm), palm, claims
+            )
 
 
 def _forearms(person: Silhouette, people: Sequence[Silhouette], last: Sequence[Forearm]) -> Iterator[Forearm]:
