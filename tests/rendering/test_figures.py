@@ -96,11 +96,14 @@ def test_a_portrait_has_no_hump_beside_its_face(radius: int, is_close_up: bool) 
     assert (beside.any(), below.any()) == (not is_close_up, True)
 
 
-@pytest.mark.parametrize(("part", "is_drawn"), [("arm", True), ("torso", False)])
-def test_beside_a_face_in_close_up_only_a_raised_arm_stays(part: str, is_drawn: bool) -> None:
-    parts = np.zeros((160, 160), np.uint8)
-    parts[70:, 30:140], parts[10:90, 125:150] = (1 + BODY_PARTS.index(each) for each in ("torso", part))
-    assert picture_of(parts, head=Head(100, 55, 25, 0, 1, 0, 0, -1))[50, 157].any() == is_drawn
+@pytest.mark.parametrize("has_hand", [True, False])
+def test_beside_a_face_in_close_up_only_an_arm_with_a_hand_stays(has_hand: bool) -> None:
+    parts, keypoints = np.zeros((160, 160), np.uint8), np.zeros((len(KEYPOINTS), 4), np.float32)
+    parts[70:, 30:140], parts[10:90, 125:150] = (1 + BODY_PARTS.index(each) for each in ("torso", "arm"))
+    keypoints[HANDS[0]] = 160, 10, 1, 0
+    keypoints[HANDS[0].start, 1] = 35
+    picture = picture_of(parts, keypoints if has_hand else None, Head(100, 55, 25, 0, 1, 0, 0, -1))
+    assert picture[60, 152].any() == has_hand
 
 
 def test_a_body_beside_a_distant_face_stays() -> None:

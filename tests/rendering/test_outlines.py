@@ -7,7 +7,7 @@ from motionveil._core.types import BODY_PARTS, Silhouette
 from motionveil.imaging import components
 from motionveil.rendering.cloth import Waist
 from motionveil.rendering.layers import Window
-from motionveil.rendering.outlines import add_trunk, chest_of, open_end
+from motionveil.rendering.outlines import add_trunk, as_bust, chest_of, open_end
 from motionveil.rendering.trousers import add_seam, part_legs
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import Head
@@ -68,3 +68,22 @@ def test_a_chest_is_whole_but_ends_with_its_silhouette(part: str, down: tuple[in
     chest = WINDOW.mask(chest_of(person, Head(100, 35, 20, *down, 0, 0, -1)))
     assert chest[90:120, 85:115].all() == chest.any() == is_filled
     assert not chest[153:].any()
+
+
+@pytest.mark.parametrize(
+    ("has_hand", "waist", "rows", "stays"),
+    [
+        (False, Waist(0, 0, 1j, 1j), 100, False),
+        (True, Waist(0, 0, 1j, 1j), 100, True),
+        (False, Waist(0, 0, 1j, 1j), 400, True),  # too distant for a hand to be found
+        (False, Waist(0, 0.4, 1j, 1j), 170, True),  # with legs
+        (False, Waist(0, 0.4, 1j, 1j), 100, False),  # with no room for them
+        (False, Waist(0, 0, 1, 1), 100, True),  # lying
+    ],
+)
+def test_a_bust_in_close_up_has_no_stump(has_hand: bool, waist: Waist, rows: int, stays: bool) -> None:
+    shape, arm = np.zeros((2, *WINDOW.shape), np.uint8)
+    shape[55:160, 70:130] = arm[60:80, 120:195] = 255
+    bust = as_bust(shape | arm, Head(100, 30, 16, 0, 1, 0, 0, -1), waist, arm * has_hand, WINDOW, (rows, 900)) > 127
+    assert bust[70:150, 75:125].all()
+    assert bust[70, 150:185].all() == bust[:, 150:].any() == stays

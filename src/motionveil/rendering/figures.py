@@ -20,7 +20,7 @@ from ..scene.keypoints import (
 from ..scene.scene import FRINGE, HEAD, has_values
 from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms
 from .cloth import Cloth, Waist
-from .forearms import is_lone_hand
+from .forearms import Forearm, is_lone_hand
 from .heads import HAIR, SKIN, Heads, skull_of
 from .layers import (
     Colour,
@@ -36,7 +36,17 @@ from .layers import (
     with_shadows,
 )
 from .necks import collar_of, is_head_alone, neck_of
-from .outlines import add_trunk, bend_of_spine, chest_of, fitted_to_head, in_one_piece, missed_limbs, open_end, rounded
+from .outlines import (
+    add_trunk,
+    as_bust,
+    bend_of_spine,
+    chest_of,
+    fitted_to_head,
+    in_one_piece,
+    missed_limbs,
+    open_end,
+    rounded,
+)
 from .posture import LEG_RADII, Posture, Side, posture_of
 from .trousers import add_seam, add_shoe, add_shoes_at_ends, add_trousers, part_legs
 
@@ -45,8 +55,7 @@ COOL_TOPS = ((74, 112, 170), (96, 146, 116), (126, 104, 160), (70, 142, 156), (1
 WARM_TOPS = ((170, 80, 74), (206, 180, 108), (200, 126, 66), (176, 104, 140), (164, 168, 88))
 TROUSERS = ((54, 54, 62), (80, 58, 72)), ((52, 64, 104), (70, 94, 124))  # for cool tops, and for warm ones
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
-_CLOSE_UP = 0.06  # least radius of a head in close-up, relative to the short side
-_NEAR = 0.2, 0.35  # roots of areas, in the same unit, between which the parts cease to tell hair from dark cloth
+_NEAR = 0.2, 0.35  # roots of areas, relative to the short side, between which dark cloth comes to pass for hair
 _DISTANT = 24  # height in cells below which a head is less than three cells wide
 _ROUNDING = 0.09  # of the outline of a body with joints, in upper arms
 _CALM = 0.06  # more of it for a wholly vague shape without a head, relative to the root of its area
@@ -57,11 +66,17 @@ _LEG_ROOM = 0.42, 0.28, 0.19, 0.18, 0.15  # the largest radii at hip, knee, ankl
 
 
 class Outfit(NamedTuple):
-    """The colours of a figure's clothes. sleeves: its traced forearms, each with the top of its owner."""
+    """The colours of a figure's clothes.
+
+    Attributes:
+        sleeves: The traced forearms that are drawn with it, each with the top of its owner.
+        forearms: Those that it owns, with whomever they are drawn.
+    """
 
     top: Colour
     trousers: Colour
     sleeves: Sleeved = ()
+    forearms: Sequence[Forearm] = ()
 
 
 def layers_of(
@@ -116,7 +131,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     whole, colours = part(range(1, FRINGE)), cv2.merge([np.full(window.shape, each, np.uint8) for each in outfit.top])
     shape, skin = whole.copy(), np.zeros_like(whole)
     if (head := pose.head) is not None:
-        shape = _without_head(shape, part(HEAD), head, pose, cloth, window, person.grid)
+        shape = _without_head(shape, part(HEAD), head, pose, window)
     if lacks_legs := all(side.seen < 2 for side in pose.sides):  # the hips are a guess then
         if not is_lone_hand(person):  # the parts take a dark sleeve for a leg
             add_trousers(colours, part([_LEG]), window.paint(whole.copy(), least), cloth.waist, window, outfit[:2])
@@ -135,6 +150,8 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     elif head is not None:
         add_trunk(window.paint(shape, least), head, cloth.waist.share, window)
         shape = fitted_to_head(shape, head, _arms(head, pose, cloth, window) | part([_LEG]), window)
+        arms = window.mask(_arms_with_hands(head, pose, outfit.forearms))
+        shape = as_bust(shape, head, cloth.waist, arms, window, person.grid)
     if pose.head is None and not pose.hands:
         colours = _with_hair(colours, part(HEAD), whole, person, size)
     sigma = max(0.6, (0.014 if pose.sides else 0.025 + _CALM * person.vagueness * (pose.head is None)) * size)
@@ -169,30 +186,29 @@ def _with_hair(colours: UInt8Array, head: UInt8Array, whole: UInt8Array, person:
     return np.asarray(cv2.blendLinear(np.full_like(colours, HAIR), colours, hair, 1 - hair))
 
 
-def _without_head(
-    shape: UInt8Array, cells: UInt8Array, head: Head, pose: Posture, cloth: Cloth, window: Window, grid: tuple[int, int]
-) -> UInt8Array:
+def _without_head(shape: UInt8Array, cells: UInt8Array, head: Head, pose: Posture, window: Window) -> UInt8Array:
     """A mask (h, w) of a silhouette without what the drawn head replaces. cells: the mask of the parts of a head."""
-    size = float(np.sqrt(shape.sum() / 255)) / window.scale
-    is_close_up = head.radius > max(0.12 * size, _CLOSE_UP * min(grid))
-    above = _above_shoulders(head, direction(complex(*head[3:5])), window)
+    above = _above_shoulders(head, window)
     # The parts take raised arms for hair.
     window.paint(
         above, (pose.stroke(side.sleeve_ends, [0.21 * max(side.sleeve, side.opacity)] * 2, 0) for side in pose.sides)
     )
-    shape = cv2.subtract(shape, cv2.min(cells, above))
-    if pose.sides or head.eyes < 0 or head.down_y <= 0.8 or not is_close_up:
-        return shape
-    # Beside an upright face in close-up is hair, a seat or somebody else, unless it is an arm.
-    return cv2.subtract(shape, cv2.subtract(_above_shoulders(head, 1j, window), _arms(head, pose, cloth, window)))
+    return cv2.subtract(shape, cv2.min(cells, above))
 
 
 def _arms(head: Head, pose: Posture, cloth: Cloth, window: Window) -> UInt8Array:
     """The mask (h, w) of the room for arms without joints: around their parts, and from each hand to the chest."""
     near = blurred(cloth.arms(window), 0.15 * head.radius * window.scale)
-    chest, hands = complex(head.x, head.y + 3 * head.radius), ((each[0], size_of_hand(each)) for each in pose.hands)
-    strokes = (Stroke([complex(*wrist[:2]), chest], [palm / 2, palm]) for wrist, palm in hands)
-    return window.paint(cv2.convertScaleAbs((8 * near - 1.5).clip(0, 1), alpha=255), strokes)
+    return window.paint(cv2.convertScaleAbs((8 * near - 1.5).clip(0, 1), alpha=255), _arms_with_hands(head, pose))
+
+
+def _arms_with_hands(head: Head, pose: Posture, forearms: Iterable[Forearm] = ()) -> Iterator[Stroke]:
+    """Yield the room from each hand to the chest: straight, and by way of the elbow of a traced forearm."""
+    chest = complex(head.x, head.y + 3 * head.radius)
+    for hand in pose.hands:
+        yield Stroke([complex(*hand[0, :2]), chest], [size_of_hand(hand) / 2, size_of_hand(hand)])
+    for arm in forearms:
+        yield Stroke([arm.wrist, arm.end, chest], [arm.palm / 2, arm.palm, 1.5 * arm.palm])
 
 
 def _window(person: Silhouette, pose: Posture, more: Iterable[Stroke], scale: float) -> Window:
@@ -205,9 +221,9 @@ def _window(person: Silhouette, pose: Posture, more: Iterable[Stroke], scale: fl
     return Window.around([*own, *corners.tolist()], 0.5, scale, _DETAIL)
 
 
-def _above_shoulders(head: Head, down: complex, window: Window) -> UInt8Array:
-    """The mask of all that lies above shoulders that slope from a head. down: a unit vector."""
-    above = np.zeros(window.shape, np.uint8)
+def _above_shoulders(head: Head, window: Window) -> UInt8Array:
+    """The mask of all that lies above shoulders that slope from a head."""
+    above, down = np.zeros(window.shape, np.uint8), direction(complex(*head[3:5]))
     for side in (1j, -1j):
         corners = np.array([1.1, 1.2 + side, 4.5 + 8 * side, -6 + 8 * side, -6])
         window.fill(above, complex(head.x, head.y) + head.radius * down * corners, 255)

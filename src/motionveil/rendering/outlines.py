@@ -12,6 +12,7 @@ from ..imaging import components, dilate, distance_transform
 from ..scene.keypoints import UPPER_ARM, Head, direction
 from ..scene.motion import grown
 from ..scene.scene import Box, Detection, cropped, intersection, slices, united, whole
+from .cloth import Waist
 from .layers import Stroke, Window, blurred
 from .posture import LEG_RADII, posture_of
 
@@ -27,6 +28,9 @@ _CHEST = 1.0, 3.0  # areas of a torso, in squares of that unit, between which it
 _HIDDEN = 0.35, 0.55  # see `_hidden_below`: between these, a body comes to go on behind others
 _BUST = 7.5, 9.5  # depths of its end between which a body ceases to be a bust
 _CLOSE = 0.1, 0.13  # the same for the radius of its head, relative to the short side; a close-up may end with an arm
+_FLANK = 1.1 + 0.5j, 1.5 + 1.7j, 2.2 + 2.3j, 14 + 2.5j  # the outline of the widest bust: depth + i half its width
+_NEAR = 0.06, 0.09  # radii of a head, relative to the short side, between which its hands come to be found
+_LEANING = 0.25, 0.5  # like `_UPRIGHT` for the spine of a bust, which leans further
 _SLACK = 14.0  # by which somebody who lies or bends may be wider
 _LEGS = 6.0, 10.0  # areas of legs, in squares of that unit, between which they cease to count as hidden
 # From where to where a piece beyond a body comes to be drawn: its length in upper arms, that length relative to the
@@ -172,6 +176,28 @@ def fitted_to_head(shape: UInt8Array, head: Head, limbs: UInt8Array, window: Win
     sigma = certainty * min(_ROUNDING * radius * window.scale, 0.08 * area**0.5)
     body = cv2.max(rounded(cv2.min(shape, envelope | loose), sigma), cv2.min(shape, limbs | loose))
     return rounded(body, sigma / 2)
+
+
+def as_bust(
+    shape: UInt8Array, head: Head, waist: Waist, arms: UInt8Array, window: Window, grid: tuple[int, int]
+) -> UInt8Array:
+    """A mask (h, w) of a body without joints; in an upright close-up, no more than shoulders and a chest.
+
+    So near, hands are found. What sticks out without one would be a stump.
+    arms: the mask of those that end in a hand.
+    """
+    evidence = [(head.down_y, _UPRIGHT), (waist.spine.imag, _LEANING), (head.radius / min(grid), _NEAR)]
+    # The parts take a dark sleeve for a leg, even if the frame ends above the hips.
+    legs = waist.share * np.interp((grid[0] - head.y) / head.radius, (_BELOW[0], _DEPTHS[1]), (0, 1))
+    evidence.append((1 - float(legs), (0.8, 0.92)))
+    if not (certainty := float(np.prod([np.interp(*each, (0, 1)) for each in evidence]))):
+        return shape
+    # The shoulders stay level when the chest leans, as the arms pull its centre aside.
+    corners, radius = np.r_[_FLANK, np.conj(_FLANK[::-1])], head.radius * window.scale
+    outline = complex(head.x, head.y) + head.radius * (corners.real * direction(waist.spine + 2j) + corners.imag)
+    window.fill(room := arms.copy(), outline, 255)
+    is_near = distance_transform(room < 128) <= _SLACK * (1 - certainty) ** 2 * radius
+    return rounded(shape * is_near, certainty * _ROUNDING * radius / 2)
 
 
 def open_end(shape: UInt8Array, head: Head, legs: float, window: Window, grid: tuple[int, int]) -> Float32Array | None:
