@@ -10,6 +10,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import BODY_PARTS, Clip, Float32Array, Frames, Mask, Part, Silhouette, UInt8Array
+from ..rendering.afterimages import Afterimages
 from ..rendering.background import CleanPlate, canvas_of
 from ..rendering.cloth import Cloth, draw_texture
 from ..rendering.depth import DepthOrder
@@ -55,10 +56,11 @@ class StandIn:
     def stream(self, clips: Iterable[Clip]) -> Iterator[Frames]:
         """The background with figures in the hidden regions of each clip."""
         plate, in_order, outfits, draw = CleanPlate(), DepthOrder(), self._outfits(), self._painter()
+        afterimages = Afterimages()
         for clip in clips:
             pictures = []
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
-                people = in_order(clip.people[index] if clip.people else (), float(clip.pts[index]))
+                people = in_order(clip.people[index] if clip.people else (), time := float(clip.pts[index]))
                 front = opacity if clip.kept is None else np.maximum(opacity, clip.kept[index])
                 hidden = _on_grid(front, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
@@ -67,7 +69,12 @@ class StandIn:
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
                 dressed = [(each, _outfit_of(each, outfits)) for each in people]
-                draw(picture, dressed, hidden, flow, float(clip.pts[index]))
+                draw(picture, dressed, hidden, flow, time)
+                if flow is None or (labels >= Part.OTHER).any():  # nothing may fade across a cut, or over hidden things
+                    afterimages = Afterimages()
+                if clip.kept is not None:
+                    afterimages.remember(canvas, clip.kept[index], _on_grid(opacity, hidden.shape), time)
+                afterimages.draw(picture, len(hidden), time)
                 restore_bars(picture, canvas, hidden)
                 pictures.append(imaging.resize_image(picture, frame.shape))
             yield imaging.stack(pictures)
