@@ -101,11 +101,11 @@ def test_a_forearm_stays_when_its_hand_is_misread(is_cut: bool) -> None:
     assert (arm.back.imag > 0.9) != is_cut
 
 
-@pytest.mark.parametrize(("is_cut", "owner"), [(False, 2), (True, 3)])
-def test_a_hand_keeps_its_owner_when_their_joints_are_lost(is_cut: bool, owner: int) -> None:
+@pytest.mark.parametrize(("is_cut", "stays", "owner"), [(False, True, 2), (True, True, 3), (False, False, 3)])
+def test_a_hand_keeps_its_owner_when_their_joints_are_lost(is_cut: bool, stays: bool, owner: int) -> None:
     forearms, person, other = Forearms(), body_at(RIGHT), body_at(LEFT + 15j, 3)
     keypoints = np.array(hand_with().keypoints)
     keypoints[:6, :3] = [(x, y, 1) for x, y in ((120, 130), (170, 130), (70, 125), (180, 170), (100, 80), (170, 190))]
     forearms([other, person._replace(keypoints=keypoints)], 0, is_cut=True)
     forearms([other, person._replace(keypoints=keypoints)], 0.04, is_cut=False)
-    assert forearms([hand_with(LEFT), other, person], 0.08, is_cut=is_cut)[0][0].owner == owner
+    assert forearms([hand_with(LEFT), other, person][: 2 + stays], 0.08, is_cut=is_cut)[0][0].owner == owner

@@ -108,6 +108,7 @@ class Clip:
         people: For each frame, the people who are hidden; None if they were not looked for.
         plates: For each frame that begins a shot, its background from later frames, see `future_plates`.
         kept: (T, H, W), 1 on objects that stay visible in front of people, and so are no background.
+        things: (T, H, W), the opacity of what is hidden apart from people: text, objects, areas. None if nothing is.
 
     Raises:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
@@ -122,6 +123,7 @@ class Clip:
     people: tuple[tuple[Silhouette, ...], ...] | None = None
     plates: tuple[UInt8Array | None, ...] | None = None
     kept: Float32Array | None = None
+    things: Float32Array | None = None
 
     def __post_init__(self) -> None:
         if len(self.frames.shape) != 4 or self.frames.shape[3] != 3 or self.frames.dtype != np.uint8:

@@ -70,11 +70,13 @@ class StandIn:
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
                 dressed = [(each, _outfit_of(each, outfits)) for each in people]
                 draw(picture, dressed, hidden, flow, time)
-                if flow is None or (labels >= Part.OTHER).any():  # nothing may fade across a cut, or over hidden things
+                if flow is None:  # nothing fades across a cut
                     afterimages = Afterimages()
-                if clip.kept is not None:
-                    afterimages.remember(canvas, clip.kept[index], _on_grid(opacity, hidden.shape), time)
-                afterimages.draw(picture, len(hidden), time)
+                if clip.kept is not None:  # chroma has half the resolution, so hidden colours reach further
+                    mixed = imaging.dilate(_on_grid(opacity, hidden.shape), _RIM)
+                    afterimages.remember(canvas, clip.kept[index], mixed, time)
+                barred = np.zeros_like(hidden) if clip.things is None else _on_grid(clip.things[index], hidden.shape)
+                afterimages.draw(picture, barred, time)
                 restore_bars(picture, canvas, hidden)
                 pictures.append(imaging.resize_image(picture, frame.shape))
             yield imaging.stack(pictures)

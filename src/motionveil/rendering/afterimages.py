@@ -14,18 +14,24 @@ from .layers import Layer, Window, lay
 
 _SECONDS = 0.3  # over which an afterimage fades
 _COASTING = 0.12  # seconds for which it keeps its speed, in effect
+_LEAP = 3  # lengths of a lost thing within which a new one may be the same, and faster
+_MOST = 16  # things in a frame
 
 
 class _View(NamedTuple):
-    """A thing as it was shown. centre: x + iy in cells. velocity: in cells per second."""
+    """A thing as it was shown. centre: x + iy in cells. velocity: in cells per second; None if it is new."""
 
     time: float
     layer: Layer
     centre: complex
-    velocity: complex = 0j
+    velocity: complex | None = None
 
     def shift_at(self, time: float) -> complex:
-        return self.velocity * _COASTING * float(np.tanh((time - self.time) / _COASTING))
+        return (self.velocity or 0j) * _COASTING * float(np.tanh((time - self.time) / _COASTING))
+
+    def layer_at(self, time: float) -> Layer:
+        window = self.layer.window._replace(origin=self.layer.window.origin + self.shift_at(time))
+        return self.layer._replace(window=window, opacity=1 - ((time - self.time) / _SECONDS) ** 2)
 
     def distance(self, later: _View) -> float:
         """That of a later view from this one, or from where it has got to, in lengths of the longer. Things bounce."""
@@ -44,9 +50,9 @@ class Afterimages:
 
         kept: (H, W), their opacity. hidden: the cells that hidden pixels have any influence on. time: in seconds.
         """
-        views = [*_views(frame, imaging.resize_map(kept, hidden.shape), hidden, time)]
-        lost = [old for old in self._views if all(old.distance(new) >= 1 for new in views)]
-        self._views = [*lost, *map(self._moving, views)]
+        views = [*map(self._moving, _views(frame, imaging.resize_map(kept, hidden.shape), hidden, time))]
+        reaches = [(each, _LEAP if each.velocity is None else 1) for each in views]
+        self._views = [old for old in self._views if all(old.distance(new) >= by for new, by in reaches)] + views
 
     def _moving(self, view: _View) -> _View:
         last = min(self._views, key=lambda old: old.distance(view), default=None)
@@ -54,19 +60,24 @@ class Afterimages:
             return view
         return view._replace(velocity=(view.centre - last.centre) / (view.time - last.time))
 
-    def draw(self, picture: UInt8Array, rows: int, time: float) -> None:
-        """Draw the things that were lost into a picture (H, W, 3) of a grid with so many rows."""
-        self._views = [each for each in self._views if 0 <= time - each.time < _SECONDS]
-        for view in (each for each in self._views if each.time < time):
-            window = view.layer.window._replace(origin=view.layer.window.origin + view.shift_at(time))
-            opacity = 1 - ((time - view.time) / _SECONDS) ** 2
-            lay(picture, len(picture) / rows, view.layer._replace(window=window, opacity=opacity))
+    def draw(self, picture: UInt8Array, barred: Mask, time: float) -> None:
+        """Draw the things that were lost into a picture (H, W, 3). One that touches a barred cell (h, w) ends."""
+        lost = [each for each in self._views if 0 < time - each.time < _SECONDS and each.velocity is not None]
+        lost = [each for each in lost if not _touches(each.layer_at(time).window, barred)]
+        self._views = [*lost, *(each for each in self._views if each.time == time)]
+        for view in lost:
+            lay(picture, len(picture) / len(barred), view.layer_at(time))
+
+
+def _touches(window: Window, cells: Mask) -> bool:
+    return bool(window.view(cells * np.uint8(255), Window(0j, 1, (len(cells), cells.shape[1]))).any())
 
 
 def _views(frame: UInt8Array, kept: Float32Array, hidden: Mask, time: float) -> Iterator[_View]:
     """Yield the things in a mask (h, w). Their rims get the colours inside, as hidden pixels are mixed into them."""
     things, picture = imaging.components(kept > 0.25), imaging.resize_image(frame, kept.shape)
-    for number in np.unique(things[(things > 0) & ~hidden]):
+    numbers, areas = np.unique(things[(things > 0) & ~hidden], return_counts=True)
+    for number in numbers[np.argsort(-areas)[:_MOST]]:
         rows, columns = box = imaging.box_of(things == number, 2)
         thing, corner = things[box] == number, complex(columns.start, rows.start)
         is_known = thing & ~hidden[box]

@@ -63,12 +63,13 @@ class Forearms:
 
     def __init__(self) -> None:
         self._last: list[Forearm] = []
+        self._jointed: list[Forearm] = []
         self._time = -np.inf
 
     def __call__(self, people: Sequence[Silhouette], time: float, *, is_cut: bool) -> list[list[Forearm]]:
         """For each person, from back to front, the forearms that their joints lack. time: in seconds."""
-        last, seconds = [] if is_cut else self._last, abs(time - self._time) or np.inf
-        found = {each.number: list[Forearm]() for each in people}
+        found, seconds = {each.number: list[Forearm]() for each in people}, abs(time - self._time) or np.inf
+        last = [] if is_cut else self._last + [arm for arm in self._jointed if arm.owner in found]
         for person in filter(shows_fingers, people):
             for arm in (_after(each, last, seconds) for each in _forearms(person, people, last)):
                 # A hand in front of somebody else often lies in their silhouette.
@@ -76,7 +77,7 @@ class Forearms:
                 if owner != person.number or not posture_of(person, None, ()).has_joints:  # or it is out of their reach
                     found[max(owner, person.number, key=[*found].index)].append(arm)  # neither may hide it
         self._last = [arm for each in found.values() for arm in each]
-        self._last += (arm for person in filter(shows_fingers, people) for arm in _jointed(person, seconds))
+        self._jointed = [arm for person in filter(shows_fingers, people) for arm in _jointed(person, seconds)]
         self._time = time
         return [found[each.number] for each in people]
 

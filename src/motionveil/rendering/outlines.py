@@ -186,6 +186,8 @@ def as_bust(
     So near, hands are found. What sticks out without one would be a stump.
     arms: the mask of those that end in a hand.
     """
+    if head.radius <= _NEAR[0] * min(grid):
+        return shape
     evidence = [(head.down_y, _UPRIGHT), (waist.spine.imag, _LEANING), (head.radius / min(grid), _NEAR)]
     # The parts take a dark sleeve for a leg, even if the frame ends above the hips.
     legs = waist.share * np.interp((grid[0] - head.y) / head.radius, (_BELOW[0], _DEPTHS[1]), (0, 1))

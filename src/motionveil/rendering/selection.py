@@ -185,6 +185,8 @@ class Selection:
                 found = [_merged([_frame_at(each, float(time)) for each in frames]) for time in clip.pts]
                 clip, kept = self._with_subjects(clip, found, choice)
                 spared += kept
+                if things := [*hidden, *self._opacity_of_things(found, clip.frames.shape[1:3])]:
+                    clip = replace(clip, things=reduce(np.maximum, things))
                 if objects:
                     clip = self._with_objects(clip, found, reduce(np.maximum, objects) > 0.5, is_given=True)
                 if any(each.held is not None for each in found):
@@ -238,15 +240,13 @@ class Selection:
     def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask, *, is_given: bool) -> Clip:
         """Uncover objects (T, H, W), except where that could expose anything. Held ones are `protected` already."""
         assert clip.opacity is not None
-        kept = objects.astype(np.float32)
-        for mask, frame in zip(kept, frames, strict=True):
-            cells = [each for _, each in self._things(frame.subjects, frame.grid)]
+        kept = (objects if clip.things is None else objects & (clip.things == 0)).astype(np.float32)
+        for mask, whole, frame in zip(kept, objects, frames, strict=True):
             if is_given:
-                on_grid = imaging.resize_map(mask, frame.grid) > 0.5
-                cells.append(protected(frame.subjects, on_grid, self.margin * min(frame.grid)))
-            if cells:
-                mask[at_full_size(reduce(np.logical_or, cells), mask.shape) > 0] = 0
-            if not is_given:
+                on_grid = imaging.resize_map(whole.astype(np.float32), frame.grid) > 0.5
+                cells = protected(frame.subjects, on_grid, self.margin * min(frame.grid))
+                mask[at_full_size(cells, mask.shape) > 0] = 0
+            else:
                 feather(mask, _FEATHER * len(mask) / frame.grid[0])
         kept = kept if clip.kept is None else np.maximum(kept, clip.kept)
         return replace(clip, opacity=clip.opacity * (1 - kept), kept=kept)
@@ -301,6 +301,13 @@ class Selection:
             label, cells = thing.views[0].label, cells_of(thing.views, grid, _ALL, self.margin * min(grid) / 2)
             cells[slices(grown(thing.box, 0, grid) or (0, 0, 0, 0))] |= label == AREA
             yield label, cells
+
+    def _opacity_of_things(self, frames: Sequence[SceneFrame], size: tuple[int, ...]) -> Iterator[Float32Array]:
+        """Yield that (T, height, width) of the things that are hidden in some frames, if there are any."""
+        cells = [[each for _, each in self._things(frame.subjects, frame.grid)] for frame in frames]
+        if any(cells):
+            masks = (reduce(np.logical_or, each, np.zeros(frames[0].grid, bool)) for each in cells)
+            yield np.stack([at_full_size(each, (size[0], size[1])) for each in masks])
 
     def _combined(self, clip: Clip, hidden: Sequence[Float32Array], spared: Sequence[Float32Array]) -> Clip:
         """Apply the other attributes of `where` to a clip, given the opacities of its areas and masks."""
