@@ -57,10 +57,11 @@ def test_a_fast_thing_leaves_no_trail(lefts: list[int]) -> None:
     assert not greenness(clip_with(lefts)).any()
 
 
-@pytest.mark.parametrize(("zoom", "is_planar"), [(1, False), (1, True), (2, True), (6, True)])
-def test_an_afterimage_does_not_depend_on_hidden_pixels(zoom: int, is_planar: bool) -> None:
+@pytest.mark.parametrize(("zoom", "cells", "is_planar"), [(1, 1, False), (1, 1, True), (6, 1, True), (1, 3, True)])
+def test_an_afterimage_does_not_depend_on_hidden_pixels(zoom: int, cells: int, is_planar: bool) -> None:
     def filling(background: tuple[int, int, int]) -> UInt8Array:
         clip = clip_with([11, 21, None, None], background, zoom)
+        clip = replace(clip, what=(np.zeros((cells * SIZE[0], cells * SIZE[1]), np.uint8),) * len(clip))
         planar: Any = PlanarFrames([as_planar(each, (0.2126, 0.0722)) for each in clip.frames])
         return filling_of(replace(clip, frames=planar) if is_planar else clip)
 

@@ -29,6 +29,7 @@ from ..scene.scene import grid_of, has_values
 
 _THING = (112, 116, 122)  # the colour of hidden objects and areas
 _RIM = 2  # cells around the cover that resampling mixes with hidden pixels
+_CHROMA = 3  # pixels that a hidden colour reaches, as chroma has half the resolution
 _Dressed = Sequence[tuple[Silhouette, Outfit]]
 _Painter = Callable[[UInt8Array, _Dressed, Mask, Float32Array | None, float], None]  # see `Focus` for the arguments
 
@@ -72,8 +73,8 @@ class StandIn:
                 draw(picture, dressed, hidden, flow, time)
                 if flow is None:  # nothing fades across a cut
                     afterimages = Afterimages()
-                if clip.kept is not None:  # chroma has half the resolution, so hidden colours reach further
-                    mixed = imaging.dilate(_on_grid(opacity, hidden.shape), _RIM)
+                if clip.kept is not None:
+                    mixed = _on_grid(imaging.dilate(opacity, _CHROMA), hidden.shape)
                     afterimages.remember(canvas, clip.kept[index], mixed, time)
                 barred = np.zeros_like(hidden) if clip.things is None else _on_grid(clip.things[index], hidden.shape)
                 afterimages.draw(picture, barred, time)

@@ -245,6 +245,8 @@ class Selection:
             if is_given:
                 on_grid = imaging.resize_map(whole.astype(np.float32), frame.grid) > 0.5
                 cells = protected(frame.subjects, on_grid, self.margin * min(frame.grid))
+                for _, thing in self._things(frame.subjects, frame.grid):  # enlarged as one, they leave no slit
+                    cells |= thing
                 mask[at_full_size(cells, mask.shape) > 0] = 0
             else:
                 feather(mask, _FEATHER * len(mask) / frame.grid[0])
