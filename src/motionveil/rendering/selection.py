@@ -240,15 +240,15 @@ class Selection:
     def _with_objects(self, clip: Clip, frames: Sequence[SceneFrame], objects: Mask, *, is_given: bool) -> Clip:
         """Uncover objects (T, H, W), except where that could expose anything. Held ones are `protected` already."""
         assert clip.opacity is not None
-        kept = (objects if clip.things is None else objects & (clip.things == 0)).astype(np.float32)
-        for mask, whole, frame in zip(kept, objects, frames, strict=True):
+        kept = objects.astype(np.float32)
+        for mask, frame in zip(kept, frames, strict=True):
+            cells = [each for _, each in self._things(frame.subjects, frame.grid)]
             if is_given:
-                on_grid = imaging.resize_map(whole.astype(np.float32), frame.grid) > 0.5
-                cells = protected(frame.subjects, on_grid, self.margin * min(frame.grid))
-                for _, thing in self._things(frame.subjects, frame.grid):  # enlarged as one, they leave no slit
-                    cells |= thing
-                mask[at_full_size(cells, mask.shape) > 0] = 0
-            else:
+                on_grid = imaging.resize_map(mask, frame.grid) > 0.5
+                cells.append(protected(frame.subjects, on_grid, self.margin * min(frame.grid)))
+            if cells:
+                mask[at_full_size(reduce(np.logical_or, cells), mask.shape) > 0] = 0
+            if not is_given:
                 feather(mask, _FEATHER * len(mask) / frame.grid[0])
         kept = kept if clip.kept is None else np.maximum(kept, clip.kept)
         return replace(clip, opacity=clip.opacity * (1 - kept), kept=kept)
