@@ -11,11 +11,13 @@ import pytest
 import motionveil
 from motionveil import drawing
 from motionveil._core.errors import OptionError
-from motionveil._core.types import UInt8Array
+from motionveil._core.types import BODY_PARTS, UInt8Array
 from motionveil.cli.obfuscate import _area
+from motionveil.fillers.stand_in import StandIn
 from motionveil.rendering.areas import Polygon, Rectangle, Shape
 from motionveil.rendering.selection import Selection, Where
 
+from ..analysis.world import RED, film, scene_of
 from ..cli.test_commands import Run, complaint, run
 from ..conftest import clips_of, textured
 from ..pipeline.test_obfuscation import read, write
@@ -193,3 +195,14 @@ def test_a_mask_is_never_replaced(run: Run, video: Path, tmp_path: Path) -> None
     assert code == 2
     assert mask.read_bytes() == before
     assert run("obfuscate", picture, "--hide", "nothing", "--mask", mask)[0] == 0
+
+
+def test_an_area_that_begins_later_has_one_colour_among_figures() -> None:
+    """The clean plate knows what was there, and would keep a screen in view."""
+    frames, screen = film(20, (RED, lambda t: 20)), np.s_[30:70, 140:200]
+    frames[:, 30:70, 140:200:2] = 20
+    where = Where(areas=(Rectangle(140, 30, 60, 40, start=0.6),))
+    with scene_of(frames) as scene:
+        (result,) = StandIn().stream(Selection(where, scene, labels=BODY_PARTS).covered(clips_of(frames)))
+    assert np.ptp(np.asarray(result[14])[screen], axis=(0, 1)).min() > 100
+    assert np.ptp(np.asarray(result[15])[screen], axis=(0, 1)).max() == 0

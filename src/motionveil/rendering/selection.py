@@ -316,13 +316,15 @@ class Selection:
         where, nothing = self.where, np.broadcast_to(np.float32(0), clip.frames.shape[:3])
         opacity = reduce(np.maximum, hidden, nothing.copy() if clip.opacity is None else clip.opacity)
         opacity = nothing + 1 if where.whole_frame else 1 - opacity if where.inverse else opacity
+        is_plain = clip.what is None or where.inverse
         if self.on_ground:
-            is_plain = clip.what is None or where.inverse
             others = opacity if is_plain else np.maximum.reduce([nothing, *hidden])
             what = tuple(
                 _figure(each, None if is_plain else (clip.what or ())[index]) for index, each in enumerate(others)
             )
             clip, opacity = replace(clip, what=what), nothing + 1
+        elif hidden and not is_plain:  # without a label, a screen would stay in view as it was last seen
+            clip = replace(clip, what=tuple(map(_with_areas, np.maximum.reduce(hidden), clip.what or ())))
         if spared:
             opacity = opacity * (1 - np.maximum.reduce(spared))
         return replace(clip, opacity=opacity if where.strength == 1 else opacity * np.float32(where.strength))
@@ -345,6 +347,11 @@ def _figure(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array:
     """An entry of `Clip.what` in which all that has an opacity (H, W) of at least 0.5 has a label."""
     labels = 0 if what is None else imaging.resize_map(what, (opacity.shape[0], opacity.shape[1]))
     return np.where(labels, labels, (opacity >= 0.5) * Part.OTHER).astype(np.uint8)
+
+
+def _with_areas(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array | None:
+    """Like `_figure` for all that has any opacity, on the grid of the entry."""
+    return None if what is None else _figure(imaging.resize_map((opacity > 0).astype(np.float32), what.shape), what)
 
 
 def _frame_at(frames: Iterator[SceneFrame], time: float) -> SceneFrame:
