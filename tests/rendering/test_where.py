@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -11,11 +13,12 @@ import pytest
 import motionveil
 from motionveil import drawing
 from motionveil._core.errors import OptionError
-from motionveil._core.types import BODY_PARTS, UInt8Array
+from motionveil._core.types import BODY_PARTS, Clip, UInt8Array
 from motionveil.cli.obfuscate import _area
 from motionveil.fillers.stand_in import StandIn
 from motionveil.rendering.areas import Polygon, Rectangle, Shape
 from motionveil.rendering.selection import Selection, Where
+from motionveil.scene.scene import AREA, Detection, Keyframe
 
 from ..analysis.world import RED, film, scene_of
 from ..cli.test_commands import Run, complaint, run
@@ -206,3 +209,19 @@ def test_an_area_that_begins_later_has_one_colour_among_figures() -> None:
         (result,) = StandIn().stream(Selection(where, scene, labels=BODY_PARTS).covered(clips_of(frames)))
     assert np.ptp(np.asarray(result[14])[screen], axis=(0, 1)).min() > 100
     assert np.ptp(np.asarray(result[15])[screen], axis=(0, 1)).max() == 0
+
+
+@pytest.mark.parametrize("is_edit", [False, True])
+def test_an_area_has_its_colour_behind_a_figure_too(is_edit: bool) -> None:
+    frames = film(40, (RED, lambda t: 40 + 3 * t))
+    area = Detection(140, 30, np.ones((40, 60), np.uint8), 1, label=AREA, track=99)
+
+    def live(clips: Iterable[Clip], tracks: object) -> Iterator[Keyframe]:
+        for time in (float(each) for clip in clips for each in clip.pts):
+            yield Keyframe(round(25 * time), (time,), None, np.zeros(frames.shape[1:3], bool), (area,) * (time > 1))
+
+    where = Where() if is_edit else Where(areas=(Rectangle(140, 30, 60, 40, start=1.0),))
+    with scene_of(frames) as scene:
+        clips = Selection(where, scene, live if is_edit else None, BODY_PARTS).covered(clips_of(frames))
+        *_, result = StandIn().stream(replace(each, people=None) for each in clips)  # draws only what is behind them
+    assert np.ptp(np.asarray(result[-1])[30:70, 140:200], axis=(0, 1)).max() == 0

@@ -291,7 +291,7 @@ class Selection:
         for each in silhouettes:
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
         for label, cells in self._things(hidden, grid):
-            what[cells & (what == 0)] = (
+            what[cells & ((what == 0) | (label == AREA))] = (
                 Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
             )
             covered, kept = covered | cells, kept & ~cells
@@ -350,8 +350,8 @@ def _figure(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array:
 
 
 def _with_areas(opacity: Float32Array, what: UInt8Array | None) -> UInt8Array | None:
-    """Like `_figure` for all that has any opacity, on the grid of the entry."""
-    return None if what is None else _figure(imaging.resize_map((opacity > 0).astype(np.float32), what.shape), what)
+    """An entry of `Clip.what` with areas (H, W). They take the place of people too, whose figures leave gaps."""
+    return None if what is None else np.where(imaging.resize_map(opacity, what.shape) > 0, np.uint8(Part.OTHER), what)
 
 
 def _frame_at(frames: Iterator[SceneFrame], time: float) -> SceneFrame:
