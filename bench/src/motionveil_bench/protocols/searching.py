@@ -29,7 +29,7 @@ from .evaluator import Evaluator
 from .experiment import Experiment, TrainingRun
 from .running import Places, Step
 
-VERSION = 2  # bump this when a change affects proposals or results
+VERSION = 3  # bump this when a change affects proposals or results
 FOUND = "searched"
 HIDEABLE = ("hair", "forehead", "eyes", "cheek", "lips", "hand", "arm", "torso", "leg", "other_person")
 RANGES: Mapping[str, tuple[float, float, float]] = {
@@ -37,7 +37,7 @@ RANGES: Mapping[str, tuple[float, float, float]] = {
     "begin": (0.05, 0.5, 0.01),
     "width": (0.05, 0.4, 0.01),
     "margin": (0.0, 0.05, 0.005),
-    "hold": (0.0, 2.0, 0.25),
+    "hold": (0.0, 2.0, 0.2),
     "grain": (4.0, 12.0, 0.5),  # pixels
 }
 
