@@ -185,6 +185,11 @@ def test_a_head_at_the_lower_edge_or_alone_does_not_float(side: int, part: str, 
     assert picture_of(parts, head=Head(100, 80, 60, 0, 1, 0, 0, -1), side=side)[175, 80].any() == has_neck
 
 
+def test_a_close_up_has_shoulders_that_the_parts_miss() -> None:
+    red, _, blue = block("hair", head=Head(100, 95, 40, 0, 1, 0, 0, -1))[175, 60].tolist()
+    assert blue > red + 50
+
+
 def test_a_head_alone_has_a_neck_but_no_scraps_of_cloth() -> None:
     picture = block("hair", head=Head(100, 70, 40, 0, 1, 0, 0, -1))
     assert picture[130, 100].any()

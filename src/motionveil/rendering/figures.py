@@ -164,7 +164,7 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
         add_shoes_at_ends(colours, shape, cloth.waist, window, person.grid)
     if pose.head is not None and (neck := neck_of(pose.head, pose, person, shape, window)) is not None:
         shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
-    if head is not None and is_head_alone(person):  # it wears nothing
+    if head is not None and is_head_alone(person) and not least:  # it wears nothing
         shape, skin = skin, np.full_like(skin, 255)
     light = _light(shape, pose, cloth, window)
     folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)

@@ -25,6 +25,7 @@ _UPRIGHT = 0.6, 0.85  # cosines of the tilt of a trunk between which these propo
 _TRUNK, _BELOW = 1.3, (4.5, 6.0)  # half its least width, and depths of the middle of a body from which it must have one
 _COLLAR = 1.2  # the depth at which it begins
 _CHEST = 1.0, 3.0  # areas of a torso, in squares of that unit, between which it comes to be completed
+_SHOULDERS = 2.9, 3.4  # depths of the frame's lower edge between which it ceases to cut a chest off
 _HIDDEN = 0.35, 0.55  # see `_hidden_below`: between these, a body comes to go on behind others
 _BUST = 7.5, 9.5  # depths of its end between which a body ceases to be a bust
 _CLOSE = 0.1, 0.13  # the same for the radius of its head, relative to the short side; a close-up may end with an arm
@@ -144,10 +145,17 @@ def add_trunk(shape: UInt8Array, head: Head, legs: float, window: Window) -> Non
 
 
 def chest_of(person: Silhouette, head: Head) -> list[Stroke]:
-    """The slimmest chest below an upright head, if the parts show one there. Dark or shiny clothes leave it in rags."""
+    """The slimmest chest below an upright head, if the parts show one there. Dark or shiny clothes leave it in rags.
+
+    If the frame ends just below the shoulders, the parts miss these, so they are assumed. The head would float.
+    """
     centre, trunk = complex(head.x, head.y), cv2.moments(person.shares * (person.parts == _TORSO))
-    down = complex(*person.box[:2]) + complex(trunk["m10"], trunk["m01"]) / (trunk["m00"] or 1) - centre
-    evidence = [(min(head.down_y, direction(down).imag), _UPRIGHT), (trunk["m00"] / head.radius**2, _CHEST)]
+    cut = person.has_arms * float(np.interp((person.grid[0] - head.y) / head.radius, _SHOULDERS, (1, 0)))
+    assumed = cut * max(0.0, _CHEST[1] * head.radius**2 - trunk["m00"])
+    down = trunk["m00"] * (complex(*person.box[:2]) - centre) + complex(trunk["m10"], trunk["m01"])
+    down += assumed * 1j * _DEPTHS[0] * head.radius
+    area = (trunk["m00"] + assumed) / head.radius**2
+    evidence = [(min(head.down_y, direction(down).imag), _UPRIGHT), (area, _CHEST)]
     evidence.append((min(head.x, person.grid[1] - head.x) / head.radius, (0, _SLIMMEST[1])))  # half a torso leans
     if not (certainty := float(np.prod([np.interp(*each, (0, 1)) for each in evidence]))):
         return []
