@@ -55,6 +55,16 @@ def test_a_man_on_a_bed_is_covered_in_grey(finder: PeopleFinder, data_dir: Path)
     assert found[~man].mean() < 0.12
 
 
+@pytest.mark.parametrize("side", [1, -1])
+def test_somebody_who_lies_far_away_is_covered(finder: PeopleFinder, data_dir: Path, side: int) -> None:
+    path = data_dir / "wild/people/imagenet_people/n03792782_mountain_bike.jpg"
+    if not path.is_file():
+        pytest.skip(f"{data_dir} has no wild/people")
+    found = found_in(finder, frames_at(path, [0])[0][:, ::side])[:, ::side]
+    assert found[218:232, 290:350].mean() > 0.9
+    assert not found[270:].any()
+
+
 def test_hands_are_found_and_the_table_stays(finder: PeopleFinder, data_dir: Path) -> None:
     frame, hands = labelled(data_dir, "clips/hands_closeup.mp4", 104)
     found = found_in(finder, frame)

@@ -34,7 +34,7 @@ from ..scene.scene import (
     whole,
 )
 from .opinion import PATCHES, STALE, Opinion
-from .tuning import CERTAIN, INDISTINCT
+from .tuning import CERTAIN, INDISTINCT, NOISE
 
 _QUICK_PATCHES = 220  # of a look of DINOv2 at a place in doubt, at most
 THRESHOLDS = (0.25, 0.5)  # probabilities from which a cell is covered, and from which it is part of a silhouette
@@ -50,6 +50,9 @@ _TRUST = 0.85  # weight of DINOv2's veto, for people who span enough of its patc
 _OWNED = 0.03  # least share of a cell for its owner
 _SPAN = (2.5, 5.0)  # their lengths in patches from which that weight rises, and at which it is reached
 _TURNED = 0.25  # share of the people in a frame that must be turned, for the segmenter to look at all of it turned
+_LYING, _HINTS = 0.45, 3  # least score of a hint of somebody who lies, and the most hints that get a close look
+_FAR = 0.6  # their greatest length, relative to the short side
+_FREE, _SEEN = 0.1, 0.15  # shares of their box: the most that is covered already, and the least that DINOv2 must see
 _CLEAR = 0.85  # probability that DINOv2 must reach on somebody whom the segmenter misses
 _LIKELY = 0.65  # the same, for a large shape to be covered
 _MISSED = 4  # patches of such a person in the frames before and after, from which DINOv2 looks again
@@ -131,6 +134,9 @@ class PeopleFinder:
                 people, opinion = self._close_look(frame, box, opinion, may_ask=is_thorough)
                 found = _merged(found, people)
         found = _merged(found, [each for each in small if each.score >= _SURE])
+        for box, turn in self._lying(frame, found) if is_thorough else ():
+            people, opinion = self._turned_look(frame, box, turn, opinion)
+            found = _merged(found, people)
         found = [_with_room(each, opinion) for each in (*found, *_indistinct(found, opinion, self.thresholds))]
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= CERTAIN), grid)
@@ -231,6 +237,38 @@ class PeopleFinder:
         boxes = boxes[(boxes[:, 2:] - boxes[:, :2]).max(1, initial=0) < _MEDIUM * min(grid)]
         return [(left, top, right + 1, bottom + 1) for left, top, right, bottom in boxes.astype(int).tolist()]
 
+    def _lying(self, frame: UInt8Array, found: Sequence[Detection]) -> list[tuple[Box, int]]:
+        """The boxes in which somebody distant may lie in full view, and their turns.
+
+        The segmenter knows only those who are upright, and they are too small for DINOv2 to tell it how to turn.
+        """
+        rows, columns = grid = grid_of(*frame.shape[:2])
+        side, hints = min(self.side * 3 // 2, round(_MAX_ZOOM * min(frame.shape[:2]))), []
+        covered = union(found, grid)
+        for turn in (1, 3):
+            for *corners, score in self.segmenter(np.ascontiguousarray(np.rot90(frame, turn)), _LYING, side).boxes:
+                x0, y0, x1, y1 = np.rint(np.multiply(corners, rows / len(frame))).astype(int).tolist()
+                box = (columns - y1, x0, columns - y0, x1) if turn == 1 else (y0, rows - x1, y1, rows - x0)
+                is_inside = min(*box[:2], columns - box[2], rows - box[3]) > NOISE  # things at the edge mislead
+                if is_inside and 0 < x1 - x0 < y1 - y0 < _FAR * min(grid) and covered[slices(box)].mean() < _FREE:
+                    hints.append((score, box, turn))
+        return [(box, turn) for _, box, turn in sorted(hints, reverse=True)[:_HINTS]]
+
+    def _turned_look(self, frame: UInt8Array, box: Box, turn: int, opinion: Opinion) -> tuple[list[Detection], Opinion]:
+        """Like `_close_look`, for a hint of `_lying`. DINOv2 must see somebody there, as they lie or turned upright."""
+        window, half = window_around(box, opinion.grid)
+        assert window is not None
+        image, shape = _crop(frame, window), (window[3] - window[1], window[2] - window[0])
+        plain, upright = (self.classifier(np.rot90(image, each).copy(), _CROP_PATCHES) for each in (0, turn))
+        both = plain._replace(person=np.maximum(plain.person, np.rot90(upright.person, -turn)))
+        close = Opinion.of(both._replace(parts=np.rot90(upright.parts, -turn)), shape)
+        if (close.person[slices(box, window)] >= self.thresholds[1]).mean() < _SEEN:
+            return [], opinion
+        opinion = opinion.with_close_look(close, window, box)
+        opinion.bound[slices(box)] = 1
+        people = _mixed(self._segment(frame, window, turn, _side_of(window, half)), opinion, window, self.thresholds)
+        return _within(people, box), opinion
+
     def _close_look(
         self, frame: UInt8Array, box: Box, opinion: Opinion, *, may_ask: bool, is_widened: bool = False
     ) -> tuple[list[Detection], Opinion]:
@@ -242,22 +280,21 @@ class PeopleFinder:
         if window is None or inside is None:
             return [], opinion
         segmentation = self._segment(frame, window, int(opinion.turns(window).argmax()), _side_of(window, half))
-
-        def within(people: Iterable[Detection]) -> list[Detection]:
-            return [
-                each for each in people if 3 * np.count_nonzero(each.within(inside)) >= np.count_nonzero(each.cells)
-            ]
-
-        people = within(_mixed(segmentation, opinion, window, self.thresholds))
+        people = _within(_mixed(segmentation, opinion, window, self.thresholds), inside)
         is_unsure = all(each.score < _SURE for each in people)
         if people and is_unsure and not is_widened and all(_is_cut(each, window, opinion.grid) for each in people):
             return self._close_look(frame, window, opinion, may_ask=may_ask, is_widened=True)
         if people and is_unsure and (is_widened or (may_ask and _is_small(box, opinion.grid))):
             opinion = opinion.with_close_look(self._opinion(frame, window, _CROP_PATCHES), window, inside)
-            people = within(_mixed(segmentation, opinion, window, self.thresholds))
+            people = _within(_mixed(segmentation, opinion, window, self.thresholds), inside)
             people = [each for each in people if opinion.person[slices(each.box)][each.silhouette].mean() >= 0.5]
             opinion = opinion if people or is_widened else opinion.without(inside)
         return people, opinion
+
+
+def _within(people: Iterable[Detection], box: Box) -> list[Detection]:
+    """Those of whom at least a third is in a box."""
+    return [each for each in people if 3 * np.count_nonzero(each.within(box)) >= np.count_nonzero(each.cells)]
 
 
 def _tiles(length: int, most: float) -> list[slice]:
