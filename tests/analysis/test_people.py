@@ -65,6 +65,15 @@ def test_somebody_who_lies_far_away_is_covered(finder: PeopleFinder, data_dir: P
     assert not found[270:].any()
 
 
+def test_a_man_who_sits_with_his_back_to_the_camera_is_covered(finder: PeopleFinder, data_dir: Path) -> None:
+    if not (paths := sorted(data_dir.glob("judge/nyu_rooms/*/nyu_271.*"))):
+        pytest.skip(f"{data_dir} has no judge/nyu_rooms")
+    frame, labels = (frames_at(each, [0])[0] for each in paths)
+    found, man = found_in(finder, frame), labels[..., 0] == 1
+    assert found[man].mean() > 0.85
+    assert found[~man].mean() < 0.03
+
+
 def test_hands_are_found_and_the_table_stays(finder: PeopleFinder, data_dir: Path) -> None:
     frame, hands = labelled(data_dir, "clips/hands_closeup.mp4", 104)
     found = found_in(finder, frame)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property, reduce
+from functools import cache, cached_property, partial, reduce
 from itertools import product
 
 import cv2
@@ -13,7 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
-from ..networks.dinov2 import PATCH, OwnerMaps, PersonClassifier
+from ..networks.dinov2 import PATCH, OwnerMaps, PersonClassifier, PersonMaps
 from ..networks.sam2 import MaskTracker
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
@@ -33,6 +33,7 @@ from ..scene.scene import (
     united,
     whole,
 )
+from .faint import with_faint_people
 from .opinion import PATCHES, STALE, Opinion
 from .tuning import CERTAIN, INDISTINCT, NOISE
 
@@ -138,6 +139,7 @@ class PeopleFinder:
             people, opinion = self._turned_look(frame, box, turn, opinion)
             found = _merged(found, people)
         found = [_with_room(each, opinion) for each in (*found, *_indistinct(found, opinion, self.thresholds))]
+        found = with_faint_people(found, opinion, partial(self._turned_opinion, frame)) if is_thorough else found
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
@@ -211,6 +213,12 @@ class PeopleFinder:
             both = Opinion.of(maps._replace(person=(maps.person + person) * np.float32(0.5), parts=parts), shape)
             return both._replace(head=np.maximum(both.head, Opinion.of(maps, shape).head))
         return Opinion.of(maps, shape)
+
+    def _turned_opinion(self, frame: UInt8Array, window: Box, patches: int, turn: int) -> Opinion:
+        """Let DINOv2 look at a window that is turned by quarters. The maps are turned back, but not their vectors."""
+        maps = self.classifier(np.ascontiguousarray(np.rot90(_crop(frame, window), turn)), patches)
+        back = PersonMaps(*(np.ascontiguousarray(np.rot90(each, -turn)) for each in maps))
+        return Opinion.of(back, (window[3] - window[1], window[2] - window[0]))
 
     def _segment(self, frame: UInt8Array, window: Box, turn: int, side: int) -> Segmentation:
         """Run the segmenter on a window in which people are turned by quarters. Its boxes are not turned back."""
