@@ -42,7 +42,7 @@ def looked_at(
 
 @pytest.mark.parametrize(
     ("box", "turns", "has_figure"),
-    [(LYING, (1, 1, 1), True), (LYING, (0.6, 1, 0.9), False), (UPRIGHT, (1, 1, 1), False)],
+    [(LYING, (1, 1, 1), True), (LYING, (0.6, 0.1, 0.9), False), (UPRIGHT, (1, 1, 1), False)],
 )
 def test_what_a_closer_look_confirms_is_covered(box: Box, turns: Sequence[float], has_figure: bool) -> None:
     (person,), _ = looked_at(box, turns)
@@ -56,7 +56,7 @@ def test_what_a_closer_look_confirms_is_covered(box: Box, turns: Sequence[float]
     ("box", "turns"),
     [
         (UPRIGHT, (0.9, 0.9, 0.9)),  # a bottle
-        (LYING, (1, 0.55, 0.55)),  # one turn is not enough
+        (LYING, (1, 0.3, 0.3)),  # one view is not enough
         ((0, 200, 100, 225), (1, 1, 1)),  # the end of a sofa
         ((60, 200, 420, 260), (1, 1, 1)),  # so large a person would have been clear at first
     ],

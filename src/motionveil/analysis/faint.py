@@ -19,10 +19,9 @@ from .tuning import CERTAIN
 
 _HINT, _HINTS = 0.07, 2  # the least probability that gets a look, averaged over about a patch; and the most hints
 _PATCHES, _HALF = 256, 0.26  # of that look, and half the side of its window, relative to the short side
-_TURNS = 0, 1, 3  # in quarters; DINOv2 errs differently in each, so their mean counts
-_CORE, _LEAST = 0.7, 2.0  # a probability, and the number of patches in which that mean must reach it
-_LIKELY, _CLEAR = 0.8, 0.95  # two steps of its peak
-_LYING = 1.5  # least ratio of width to height
+_CORE, _LEAST = 0.6, 2.0  # a probability, and the number of patches in which the mean of two views must reach it
+_LIKELY, _CLEAR = 0.7, 0.95  # peaks of that mean: the least for a cover, and for a figure or somebody upright
+_LYING = 1.5  # least ratio of width to height of somebody who lies
 _SCORES = 0.5, 0.55  # for a cover alone, and for a figure; see `Tuning.convincing`
 Look = Callable[[Box, int, int], Opinion]  # at a window of the frame, with so many patches, turned by quarters
 
@@ -34,7 +33,7 @@ def with_faint_people(found: Sequence[Detection], opinion: Opinion, look: Look) 
     looked = taken.copy()
     for _ in range(_HINTS):
         bare = opinion.person * ~union(people, grid) * ~looked
-        hints = imaging.smooth(bare, 0.8 * opinion.patch) + _HINT * (bare >= _LIKELY)
+        hints = imaging.smooth(bare, 0.8 * opinion.patch) + _HINT * (bare >= _LIKELY)  # however small
         _, hint, _, (x, y) = cv2.minMaxLoc(hints)
         if hint < _HINT or (window := grown((x, y, x + 1, y + 1), half, grid)) is None:
             break
@@ -67,12 +66,13 @@ def _person_near(window: Box, taken: Mask, look: Look, room: int) -> Detection |
 
 def _person_in(window: Box, taken: Mask, look: Look) -> Detection | None:
     """The clearest shape in a window, if it is likely a person."""
-    free, views = ~taken[slices(window)], list[Opinion]()
-    for turn in _TURNS:
-        views.append(look(window, _PATCHES, turn))
-        if (views[-1].person * free).max() < 0.5:
-            return None
-    mean, patch = np.mean([each.person for each in views], 0) * free, (free.size / _PATCHES) ** 0.5
+    free, plain = ~taken[slices(window)], look(window, _PATCHES, 0)
+    if (plain.person * free).max() < 2 * _LIKELY - 1:
+        return None
+    # DINOv2 errs differently in a turned picture. One of the two turns puts somebody who lies upright.
+    turns = (look(window, _PATCHES, turn) for turn in (1, 3))
+    turned = max(turns, key=lambda each: float((each.person * plain.person * free).sum()))
+    mean, patch = (plain.person + turned.person) / 2 * free, (free.size / _PATCHES) ** 0.5
     pieces = imaging.components(mean >= 0.5)
     cores = np.bincount(pieces[mean >= _CORE], minlength=1)
     if cores.max() < _LEAST * patch**2:
@@ -83,10 +83,9 @@ def _person_in(window: Box, taken: Mask, look: Look) -> Detection | None:
     evidence = int(peak >= _LIKELY) + int(peak >= _CLEAR) + int(width >= _LYING * height)
     if evidence < 2:
         return None
-    # A limb is often seen in one turn only.
-    limbs = imaging.components((np.max([each.person for each in views], 0) >= 0.5) & free)
-    fringe = imaging.dilate(np.isin(limbs, limbs[shape]) & (mean >= 0.25), patch / 2)
-    parts = max(views, key=lambda each: float(each.person[shape].sum())).parts
+    limbs = imaging.components((np.maximum(plain.person, turned.person) >= 0.5) & free)  # one view may lack a leg
+    fringe = imaging.dilate(np.isin(limbs, limbs[shape]), patch / 2)
+    parts = max((plain, turned), key=lambda each: float(each.person[shape].sum())).parts
     return cropped(np.where(shape, parts, fringe * np.uint8(FRINGE)), window, _SCORES[evidence - 2])
 
 

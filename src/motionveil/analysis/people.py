@@ -266,10 +266,9 @@ class PeopleFinder:
         """Like `_close_look`, for a hint of `_lying`. DINOv2 must see somebody there, as they lie or turned upright."""
         window, half = window_around(box, opinion.grid)
         assert window is not None
-        image, shape = _crop(frame, window), (window[3] - window[1], window[2] - window[0])
-        plain, upright = (self.classifier(np.rot90(image, each).copy(), _CROP_PATCHES) for each in (0, turn))
-        both = plain._replace(person=np.maximum(plain.person, np.rot90(upright.person, -turn)))
-        close = Opinion.of(both._replace(parts=np.rot90(upright.parts, -turn)), shape)
+        plain, close = (self._turned_opinion(frame, window, _CROP_PATCHES, each) for each in (0, turn))
+        person, bound = np.maximum(plain.person, close.person), np.maximum(plain.bound, close.bound)
+        close = close._replace(person=person, bound=bound)
         if (close.person[slices(box, window)] >= self.thresholds[1]).mean() < _SEEN:
             return [], opinion
         opinion = opinion.with_close_look(close, window, box)
