@@ -10,7 +10,8 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 * With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands (install mediapipe 0.10)
   finds again in the result, within a fifth of the hand's size of where it finds them in the original.
 
-``--degrade`` first makes the clips dim, or grey, flat and noisy. Use another output folder for each kind.
+``--degrade`` first makes the clips dim; dim with a lamp in view; grey, flat and noisy; or lit by sodium lamps, by blue
+stage light, or green as through night vision. Use another output folder for each kind.
 Scenes and results that are in the output folder already are used again.
 """
 
@@ -42,6 +43,17 @@ NEAR, VISIBLE, SURE, DOUBTFUL = 0.03, 20, 0.85, 0.4
 WORN = ("backpack", "handbag", "tie")  # these identify people, and should go
 Boxes = list[dict[str, Any]]  # label, score and box of each
 Video = Iterator[UInt8Array]
+# From a frame (H, W, 3) RGB, its luma (H, W, 1) and noise (H, W, 1) of unit variance.
+DEGRADATIONS: dict[str, Callable[[np.ndarray, np.ndarray, np.ndarray], np.ndarray]] = {
+    "dim": lambda frame, grey, noise: 0.22 * frame + noise,
+    "lamp": lambda frame, grey, noise: cv2.circle(
+        0.22 * frame + noise, (0, 0), min(grey.shape[:2]) // 4, [250] * 3, -1
+    ),
+    "grey": lambda frame, grey, noise: 0.45 * grey + 70 + 3 * noise,
+    "sodium": lambda frame, grey, noise: grey * (1.0, 0.6, 0.12) + noise,
+    "blue": lambda frame, grey, noise: frame * (0.18, 0.25, 1.0) + noise,
+    "green": lambda frame, grey, noise: (grey + 3 * noise) * (0.25, 1.0, 0.25),
+}
 
 
 class Reference(NamedTuple):
@@ -114,8 +126,15 @@ def small_frames(video: Path) -> Video:
         yield resize_image(np.asarray(frame, np.uint8), (round(scale * len(frame)), round(scale * frame.shape[1])))
 
 
+def degraded_frame(frame: UInt8Array, kind: str, random: np.random.Generator) -> UInt8Array:
+    """A frame (H, W, 3) RGB as a poor camera would have taken it. kind: see `DEGRADATIONS`."""
+    noise, grey = random.standard_normal(frame.shape[:2], np.float32), cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
+    pixels = np.broadcast_to(DEGRADATIONS[kind](frame, grey[..., None], noise[..., None]), frame.shape)
+    return np.asarray(np.rint(pixels.clip(0, 255)), np.uint8)
+
+
 def degraded(clip: Path, kind: str, folder: Path) -> Path:
-    """A copy of a clip in a folder, as a poor camera would have filmed it. kind: "dim" or "grey"."""
+    """A copy of a clip in a folder, see `degraded_frame`."""
     if (copy := folder / f"{clip.stem}.mp4").exists():
         return copy
     folder.mkdir(parents=True, exist_ok=True)
@@ -125,9 +144,8 @@ def degraded(clip: Path, kind: str, folder: Path) -> Path:
         stream = output.add_stream("h264", rate, {"crf": "21", "preset": "veryfast"})
         stream.height, stream.width = frames_at(clip, [0])[0].shape[:2]
         while (frame := capture.read()[1]) is not None:
-            noise, grey = random.standard_normal(frame.shape[:2], np.float32), cv2.cvtColor(frame, cv2.COLOR_BGR2GRAY)
-            pixels = 0.22 * frame + noise[..., None] if kind == "dim" else np.dstack([0.45 * grey + 70 + 3 * noise] * 3)
-            output.mux(stream.encode(av.VideoFrame.from_ndarray(np.rint(pixels.clip(0)).astype(np.uint8), "bgr24")))
+            pixels = degraded_frame(np.ascontiguousarray(frame[..., ::-1], np.uint8), kind, random)
+            output.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(pixels[..., ::-1]), "bgr24")))
         output.mux(stream.encode())
     return copy.with_suffix(".part").rename(copy)
 
@@ -245,7 +263,7 @@ def main() -> None:
     parser.add_argument("--detector", nargs="?", const="facebook/detr-resnet-50")
     parser.add_argument("--cover-only", action="store_true", help="do not render; count the exposed people only")
     parser.add_argument("--fingers", action="store_true")
-    parser.add_argument("--degrade", choices=("dim", "grey"))
+    parser.add_argument("--degrade", choices=DEGRADATIONS)
     options, networks, total = parser.parse_args(), motionveil.Networks(), Counter[str]()
     detect = options.detector and load_detector(options.detector)
     signs = sorted((options.data / "clips" / "asl").glob("*.mkv"))

@@ -1,11 +1,12 @@
 """How well number plates and text are hidden, and what else is touched.
 
-    python -m scripts.plates --data DIR -o DIR [--sheets]
+    python -m scripts.plates --data DIR -o DIR [--sheets] [--degrade KIND]
 
 Plates are judged on the photos of DIR/judge/plates, each as an image by itself; words on frames of DIR/clips, whose
 boxes (tests/golden/words.json) were drawn by hand, in runs on what surrounds them. A plate or word is covered where at
 least 98 % of its box is hidden, and bare where less than half is. Background is everything outside the boxes, grown by
 a fifth of their height, and outside ignored places. --sheets writes pictures of what is hidden into the output folder.
+--degrade simulates poor light, see scripts.fidelity.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from motionveil.fillers.baselines import SolidColour
 from motionveil.pipeline.methods import Wanted, build_obfuscator
 from motionveil.rendering.compositor import Compositor
 
-from .fidelity import frames_at
+from .fidelity import DEGRADATIONS, degraded_frame, frames_at
 
 ROOT = Path(__file__).resolve().parent.parent
 HEIGHTS = {"plates": ((0, 20), (20, 40), (40, 10_000)), "words": ((0, 12), (12, 20), (20, 10_000))}
@@ -80,31 +81,33 @@ def method_for(hide: str) -> Compositor:
     return build_obfuscator(wanted, SolidColour(), motionveil.Settings(), networks=motionveil.Networks())
 
 
-def cover_of(frames: Sequence[UInt8Array], index: int, method: Compositor) -> UInt8Array:
-    """1 where one of these frames is covered, (H, W)."""
+def cover_of(frames: Sequence[UInt8Array], index: int, method: Compositor, kind: str | None = None) -> UInt8Array:
+    """1 where one of these frames is covered, (H, W). kind: of degradation."""
+    random = np.random.default_rng(0)
+    frames = [degraded_frame(each, kind, random) for each in frames] if kind else frames
     clip = motionveil.Clip(np.stack(frames), 0, tuple(Fraction(number, 25) for number in range(len(frames))))
     (opacity,) = method.region.stream([clip])
     return np.asarray(opacity[index] > 0, np.uint8)
 
 
-def plates(data: Path, sheets: Path | None) -> Tally:
+def plates(data: Path, sheets: Path | None, kind: str | None = None) -> Tally:
     """Judge photos of cars."""
     folder, tally, method = data / "judge" / "plates", Tally(), method_for("plate")
     for entry in json.loads((folder / "boxes.json").read_text(encoding="utf-8")):
         photo = motionveil.read_picture(folder / entry["file"])
-        tally.add(states := cover_of([photo], 0, method), entry["plates"])
+        tally.add(states := cover_of([photo], 0, method, kind), entry["plates"])
         if sheets is not None:
             _draw(sheets / entry["file"], photo, states, entry["plates"])
     return tally
 
 
-def words(data: Path, sheets: Path | None) -> Tally:
+def words(data: Path, sheets: Path | None, kind: str | None = None) -> Tally:
     """Judge frames of clips."""
     tally, method = Tally(), method_for("text")
     for each in json.loads((ROOT / "tests" / "golden" / "words.json").read_text(encoding="utf-8"))["frames"]:
         first = max(0, each["frame"] - _CONTEXT)
         frames = frames_at(data / "clips" / each["clip"], range(first, each["frame"] + _CONTEXT))
-        states = cover_of([*frames.values()], each["frame"] - first, method)
+        states = cover_of([*frames.values()], each["frame"] - first, method, kind)
         tally.add(states, each["words"], each["ignore"])
         if sheets is not None:
             _draw(
@@ -130,12 +133,14 @@ def main() -> None:
     parser.add_argument("-o", "--output", type=Path, required=True)
     parser.add_argument("--only", choices=list(HEIGHTS), help="judge nothing else")
     parser.add_argument("--sheets", action="store_true")
+    parser.add_argument("--degrade", choices=DEGRADATIONS)
     options = parser.parse_args()
     sheets = options.output / "sheets" if options.sheets else None
     for kind, heights in HEIGHTS.items():
         if options.only in (None, kind):
             print(f"| {kind} | number | covered | bare |\n|---|--:|--:|--:|")
-            for name, cells in (plates if kind == "plates" else words)(options.data, sheets).rows(heights):
+            tally = (plates if kind == "plates" else words)(options.data, sheets, options.degrade)
+            for name, cells in tally.rows(heights):
                 print("|", " | ".join([name, *cells]), "|", flush=True)
 
 

@@ -1,9 +1,18 @@
-"""Dim video is brightened for the analysis."""
+"""Dim and coloured light are corrected for the analysis."""
+
+import json
+from pathlib import Path
 
 import numpy as np
 import pytest
+from scripts import plates
+from scripts.fidelity import degraded_frame, frames_at, references_of
 
-from motionveil.analysis.exposure import brightened, gain_of, well_exposed
+from motionveil import imaging, read_picture
+from motionveil.analysis.analyser import Analyser
+from motionveil.analysis.exposure import Exposure, well_exposed
+from motionveil.analysis.people import PeopleFinder
+from motionveil.scene.scene import grid_of, union
 
 from ..conftest import clips_of
 from .world import RED, covered, film, pixels_of, room, scene_of
@@ -24,7 +33,7 @@ def test_a_cut_between_dim_shots_is_found() -> None:
 def test_somebody_in_a_spotlight_is_not_washed_out() -> None:
     frame = room() // 5
     frame[50:60, 100:110] = 250, 180, 120
-    result = brightened(frame, gain_of(frame))
+    result = Exposure.of(frame).corrected(frame)
     assert np.allclose(result[50:60, 100:110], (250, 180, 120), atol=5)
     assert result[:30].mean() > 3 * frame[:30].mean()
 
@@ -35,10 +44,60 @@ def test_the_gain_follows_the_light_but_not_a_bright_shirt(bars: int) -> None:
     frames[1, 30:100, 100:140], frames[2], frames[3] = 255, room(), 0
     frames[4] = room()
     frames = np.pad(frames, ((0, 0), (0, 0), (bars, bars), (0, 0)))
-    gains = [gain for _, each in well_exposed(clips_of(frames)) for gain in each]
+    gains = [each.gain for _, exposures in well_exposed(clips_of(frames)) for each in exposures]
     assert gains == pytest.approx([3.5, 3.5, 1, 3.5, 1], rel=0.05)
 
 
 def test_a_black_frame_stays_black() -> None:
     black = np.zeros((3, 5, 3), np.uint8)
-    assert np.array_equal(brightened(black, gain_of(black)), black)
+    assert np.array_equal(Exposure.of(black).corrected(black), black)
+
+
+def test_a_lamp_does_not_keep_a_dark_room_dark() -> None:
+    frame = room() // 5
+    frame[:20, :40] = 250
+    assert Exposure.of(frame).corrected(frame)[60:].mean() > 3 * frame[60:].mean()
+    frame[:, :100] = 250  # a white wall
+    assert Exposure.of(frame) == Exposure()
+
+
+@pytest.mark.parametrize("kind", ["sodium", "blue", "green"])
+def test_coloured_light_turns_grey_and_not_dark(kind: str, rng: np.random.Generator) -> None:
+    frame = degraded_frame(room(), kind, rng)
+    result = Exposure.of(frame).corrected(frame)
+    assert not np.ptp(result, axis=2).any()
+    assert np.median(result) > 100
+    frame[5:12, 10:100:4] = 255  # a white caption
+    assert Exposure.of(frame).saturation == 0
+
+
+def test_a_lawn_keeps_its_colour() -> None:
+    frame = room() - np.array([120, 20, 130], np.uint8)
+    assert Exposure.of(frame) == Exposure()
+
+
+def test_a_cut_in_blue_light_is_found() -> None:
+    frames = film(10)
+    frames[:5, :, :120] -= 30
+    frames[5:, :, 120:] -= 30
+    frames = (frames * (0.1, 0.15, 1)).astype(np.uint8)
+    assert [each.index for each in scene_of(frames).keyframes() if each.flows is None] == [0, 5]
+
+
+@pytest.mark.data
+@pytest.mark.parametrize("kind", ["sodium", "green"])
+def test_distant_players_are_found_in_coloured_light(data_dir: Path, kind: str, rng: np.random.Generator) -> None:
+    video = data_dir / "judge" / "clips" / "team_sport.mp4"
+    frame = degraded_frame(frames_at(video, [62])[62], kind, rng)
+    cells = imaging.dilate(union(Analyser(PeopleFinder()).detect(frame), grid_of(*frame.shape[:2])), 5)
+    covered = imaging.resize_map(cells.view(np.uint8), frame.shape)
+    assert np.mean([covered[each].mean() > 0.9 for each in references_of(data_dir, video)[62].people()]) > 0.8
+
+
+@pytest.mark.data
+def test_a_plate_is_found_through_night_vision(data_dir: Path) -> None:
+    folder, tally = data_dir / "judge" / "plates", plates.Tally()
+    photo = next(each for each in json.loads((folder / "boxes.json").read_text("utf-8")) if "us_021" in each["file"])
+    cover = plates.cover_of([read_picture(folder / photo["file"])], 0, plates.method_for("plate"), "green")
+    tally.add(cover, photo["plates"])
+    assert tally.boxes[0][1] >= plates.COVERED

@@ -32,7 +32,7 @@ def actors(tmp_path_factory: pytest.TempPathFactory) -> Procedural:
 def test_version_stands_for_encoder_and_templates() -> None:
     """Where this fails, copies that are kept somewhere were made with other ones: raise VERSION."""
     made_with = {name: hashlib.sha256((ASSETS / name).read_bytes()).hexdigest()[:12] for name in MADE_WITH}
-    assert (VERSION, made_with) == (41, MADE_WITH)
+    assert (VERSION, made_with) == (42, MADE_WITH)
 
 
 def test_a_copy_is_made_once(actors: Procedural, tmp_path: Path) -> None:

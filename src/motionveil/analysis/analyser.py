@@ -22,7 +22,7 @@ from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
 from .confirmation import Confirmation
 from .contours import with_contours
-from .exposure import brightened, gain_of
+from .exposure import Exposure
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
@@ -239,13 +239,13 @@ class Analyser:
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""
-        people, _ = self._people(brightened(image, gain_of(image)), index, None, ())
+        people, _ = self._people(Exposure.of(image).corrected(image), index, None, ())
         return [*people, *(each for finder in self.things for each in finder(image))]
 
     def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
         image = np.asarray(frame.image)
-        people, opinion = self._people(brightened(image, frame.gain), frame.index, opinion, places)
+        people, opinion = self._people(frame.exposure.corrected(image), frame.index, opinion, places)
         things = [each for finder in self.things for each in finder(image)]
         return _Look(frame, opinion, (*people, *things), owners_of(people, grid_of(*image.shape[:2])))
 

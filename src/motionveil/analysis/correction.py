@@ -15,7 +15,7 @@ from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, grown, shift_of
 from ..scene.scene import FRINGE, Box, Detection, Keyframe, area, grid_of, shared_cells, slices, united
 from ..scene.storage import Scene
-from .exposure import brightened, gain_of
+from .exposure import Exposure
 from .gaps import changed_in
 from .heads import with_head
 from .landmarks import Finder, with_landmarks
@@ -84,7 +84,7 @@ class PersonFollower:
         return found or (expected.as_fringe() if changed > 0.5 else expected)
 
     def _best(self, frame: UInt8Array, expected: Detection, place: Box, least: float) -> Detection | None:
-        frame = brightened(frame, gain_of(frame))
+        frame = Exposure.of(frame).corrected(frame)
         found = max(self.finder.find(frame, [place])[0], key=lambda each: _mask_iou(each, expected), default=None)
         if found is None or _mask_iou(found, expected) <= least:
             return None

@@ -1,10 +1,11 @@
-"""Brightens dim frames for the analysis. Otherwise the networks miss people, and cuts and motion go unnoticed."""
+"""Corrects dim and coloured light for the analysis. Otherwise the networks miss people, and motion goes unnoticed."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import reduce
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -12,52 +13,90 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Picture, UInt8Array
 
+_THUMBNAIL = 90, 160
 _WHITES, _GAINS = (48, 80, 120), (3.5, 2.1, 1.0)  # by the 99th percentile of a frame; more gain would raise only noise
+_LAMP, _LAMPS = 230, 0.25  # the level of a lamp or a window, and the most of a frame that these take with their glow
+_BALANCES = 0.6, 0.75  # edges in the weakest channel relative to the strongest: in coloured light, and in white
+_EDGE = 25  # step in levels beyond which an edge gains little weight, or white captions would prevail
 _BLACK = 2  # the highest level in the bars around a picture
 _ROOM = 9  # pixels of the thumbnail over which the gain falls off
 _DOUBLING = 4.0  # seconds in which the gain may double in steady light
 
 
-def gain_of(frame: Picture) -> float:
-    """The factor, 1 or more, by which a frame (H, W, 3) is too dark."""
-    return _measured(frame)[0]
+class Exposure(NamedTuple):
+    """How to correct a frame.
+
+    Attributes:
+        gain: The factor, 1 or more, by which it is too dark.
+        saturation: From 0 to 1, the share of its colour that is kept. Under a sodium lamp or through night vision, the
+            networks do better in grey than with a white balance, which amplifies the noise of the weak channels.
+    """
+
+    gain: float = 1.0
+    saturation: float = 1.0
+
+    @classmethod
+    def of(cls, frame: Picture) -> Exposure:
+        """That of a single frame (H, W, 3) uint8 RGB."""
+        return _measured(frame)[0]
+
+    def corrected(self, frame: Picture) -> UInt8Array:
+        """A frame (H, W, 3) uint8 RGB as the networks see it. The gain falls off around what may be a well-lit face."""
+        frame = _desaturated(np.asarray(frame), self.saturation)
+        if self.gain == 1:
+            return frame
+        levels = _levels(imaging.resize_image(frame, _THUMBNAIL)).clip(1)
+        gains = (255 / cv2.dilate(levels, np.ones((_ROOM + 2,) * 2, np.uint8))).clip(1, self.gain)
+        steps = cv2.convertScaleAbs(cv2.blur(gains, (_ROOM, _ROOM)), alpha=64)
+        return np.asarray(cv2.multiply(frame, imaging.resize_image(cv2.merge([steps] * 3), frame.shape), scale=1 / 64))
 
 
-def _measured(frame: Picture) -> tuple[float, float]:
-    """The result of `gain_of`, and the median level between black bars."""
-    levels = _levels(frame)[::2, ::2]
+def _measured(frame: Picture) -> tuple[Exposure, float]:
+    """The result of `Exposure.of`, and the median level between black bars."""
+    thumbnail = imaging.resize_image(frame, _THUMBNAIL)
+    saturation = float(np.interp(_balance(thumbnail), _BALANCES, (0, 1)))
+    levels = _levels(_desaturated(thumbnail, saturation))
     picture = levels[levels.max(1) > _BLACK][:, levels.max(0) > _BLACK]
     median = float(np.median(picture)) if picture.size else 0
-    return float(np.interp(np.percentile(levels, 99), _WHITES, _GAINS)), max(1.0, median)
+    lamps = imaging.dilate(levels >= _LAMP, _ROOM)  # they say nothing about the light on people
+    white = np.percentile(levels[~lamps] if lamps.mean() <= _LAMPS else levels, 99)
+    return Exposure(float(np.interp(white, _WHITES, _GAINS)), saturation), max(1.0, median)
 
 
-def brightened(frame: Picture, gain: float) -> UInt8Array:
-    """A frame (H, W, 3) uint8 RGB times a gain, which falls off around what is well lit: it may be a face."""
-    if gain == 1:
-        return np.asarray(frame)
-    gains = (255 / cv2.dilate(_levels(frame).clip(1), np.ones((_ROOM + 2,) * 2, np.uint8))).clip(1, gain)
-    steps = cv2.convertScaleAbs(cv2.blur(gains, (_ROOM, _ROOM)), alpha=64)
-    factors = imaging.resize_image(cv2.merge([steps] * 3), frame.shape)
-    return np.asarray(cv2.multiply(np.asarray(frame), factors, scale=1 / 64))
+def _balance(thumbnail: UInt8Array) -> float:
+    """From 0 to 1, how white the light is, by the grey-edge hypothesis (van de Weijer et al., TIP 2007).
+
+    A lawn or a painted wall has one colour too, but the edges of what is on it are grey on average.
+    """
+    edges = cv2.morphologyEx(thumbnail, cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8))
+    means = cv2.mean(edges / (_levels(edges)[..., None] + np.float32(_EDGE)))[:3]
+    return min(means) / max(means) if max(means) else 1.0
 
 
-def _levels(frame: Picture) -> UInt8Array:
-    """The brightest channel of a thumbnail."""
-    return reduce(np.maximum, np.moveaxis(imaging.resize_image(frame, (90, 160)), 2, 0))
+def _desaturated(frame: UInt8Array, saturation: float) -> UInt8Array:
+    if saturation == 1:
+        return frame
+    grey = cv2.merge([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)] * 3)
+    return np.asarray(cv2.addWeighted(frame, saturation, grey, 1 - saturation, 0))
 
 
-def well_exposed(clips: Iterable[Clip]) -> Iterator[tuple[Clip, list[float]]]:
-    """Yield each clip of a video with brightened frames, and their gains.
+def _levels(image: UInt8Array) -> UInt8Array:
+    """The brightest channel."""
+    return reduce(np.maximum, np.moveaxis(image, 2, 0))
+
+
+def well_exposed(clips: Iterable[Clip]) -> Iterator[tuple[Clip, list[Exposure]]]:
+    """Yield each clip of a video with corrected frames, and their exposures.
 
     The gain jumps only as far as the light does. Any other jump would look like a cut, and like other clothes.
     """
     last: tuple[float, float, float] | None = None
     for clip in clips:
-        gains = list[float]()
+        exposures = list[Exposure]()
         for time, (wanted, median) in zip(map(float, clip.pts), map(_measured, clip.frames), strict=True):
-            then, gain, light = last or (time, wanted, median)
+            then, gain, light = last or (time, wanted.gain, median)
             (low, high), drift = sorted((gain, gain * light / median)), 2 ** min(abs(time - then) / _DOUBLING, 2)
-            gains.append(min(max(wanted, low / drift), high * drift))
-            last = time, gains[-1], median
-        is_dim = max(gains, default=1) > 1
-        yield replace(clip, frames=np.stack([*map(brightened, clip.frames, gains)])) if is_dim else clip, gains
+            exposures.append(wanted._replace(gain=min(max(wanted.gain, low / drift), high * drift)))
+            last = time, exposures[-1].gain, median
+        frames = map(Exposure.corrected, exposures, clip.frames)
+        yield clip if {*exposures} <= {Exposure()} else replace(clip, frames=np.stack([*frames])), exposures

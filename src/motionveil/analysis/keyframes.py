@@ -19,7 +19,7 @@ from ..scene.keypoints import ANKLE, VISIBLE, WRIST, reach_of, size_of_hand, wit
 from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import PERSON, Box, Detection, grid_of, slices
 from .bodies import TRUNK
-from .exposure import brightened, well_exposed
+from .exposure import Exposure, well_exposed
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
@@ -35,7 +35,7 @@ class Frame:
     """A frame.
 
     Attributes:
-        picture: Brightened and on the grid, (rows, columns, 3) YCrCb. A yellow shirt can have the luma of grass.
+        picture: Corrected and on the grid, (rows, columns, 3) YCrCb. A yellow shirt can have the luma of grass.
         flow: See `Keyframe.flows`; None if a shot begins.
     """
 
@@ -45,7 +45,7 @@ class Frame:
     picture: UInt8Array
     flow: Float32Array | None
     is_fading: bool
-    gain: float = 1.0
+    exposure: Exposure = Exposure()  # noqa: RUF009
 
     @property
     def grid(self) -> tuple[int, int]:
@@ -58,7 +58,7 @@ class Frame:
     @property
     def bright(self) -> UInt8Array:
         """The image in which people are looked for."""
-        return brightened(self.image, self.gain)
+        return self.exposure.corrected(self.image)
 
 
 def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
@@ -67,7 +67,7 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
     originals, copies = fork(clips)
     exposed, pairs = fork(well_exposed(copies))
     moving = with_motion((each for each, _ in pairs), DISFlow(short_side=144, refinements=1))
-    for original, (_, gains), clip in zip(originals, exposed, moving, strict=True):
+    for original, (_, exposures), clip in zip(originals, exposed, moving, strict=True):
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
         for index, (image, flow) in enumerate(zip(original.frames, clip.flow_to_previous or (), strict=True)):
@@ -80,9 +80,9 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
             recent.append(imaging.resize_image(cv2.extractChannel(picture, 0), (2 * coarse[0], 2 * coarse[1])))
             triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
-            if gains[index] > 1:  # only now, as the gain would undo a fade
+            if (exposure := exposures[index]) != Exposure():  # only now, as the gain would undo a fade
                 picture = _picture(clip.frames[index], grid)
-            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, gains[index])
+            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, exposure)
 
 
 def _picture(image: Picture, grid: tuple[int, int]) -> UInt8Array:

@@ -14,6 +14,7 @@ from ..networks.features import FeatureExtractor
 from ..scene.scene import OBJECT, SIGNS, Detection, cropped, grid_of
 from ..selective.method import saliency_maps
 from ..selective.templates import Template
+from .exposure import Exposure
 from .sources import on_grid
 
 ThingFinder = Callable[[UInt8Array], list[Detection]]
@@ -34,9 +35,7 @@ class TemplateFinder:
 
     def __call__(self, frame: UInt8Array) -> list[Detection]:
         grid, found = grid_of(*frame.shape[:2]), list[Detection]()
-        for template, saliency in zip(
-            self.templates, saliency_maps(frame, self.templates, self.extractor), strict=True
-        ):
+        for template, saliency in zip(self.templates, self._saliencies(frame), strict=True):
             is_sign = template.name in SIGNS
             least, sure = SIGN_THRESHOLDS if is_sign else TEMPLATE_THRESHOLDS
             pieces = imaging.components(saliency >= least)
@@ -47,6 +46,13 @@ class TemplateFinder:
             masks = ((numbers == n).view(np.uint8) for n in range(1, numbers.max() + 1))
             found += filter(None, (cropped(each, (0, 0, 0, 0), 1.0, template.name) for each in masks))
         return found
+
+    def _saliencies(self, frame: UInt8Array) -> list[Float32Array]:
+        """In poor light, the corrected frame counts too. Alone, it would lack what differs only in colour."""
+        maps = [*saliency_maps(frame, self.templates, self.extractor)]
+        if (exposure := Exposure.of(frame)) == Exposure():
+            return maps
+        return [*map(np.maximum, maps, saliency_maps(exposure.corrected(frame), self.templates, self.extractor))]
 
 
 def _boards(mask: Mask) -> Mask:

@@ -24,7 +24,7 @@ from .selections import External, counterpart
 
 # Increase this if the same settings would produce other images, for instance with a new encoder. Older copies are then
 # replaced.
-VERSION = 41
+VERSION = 42
 
 
 class Digests:
