@@ -16,7 +16,7 @@ from .._core.types import Clip, Picture, UInt8Array
 _THUMBNAIL = 90, 160
 _WHITES, _GAINS = (48, 80, 120), (3.5, 2.1, 1.0)  # by the 99th percentile of a frame; more gain would raise only noise
 _LAMP, _LAMPS = 230, 0.25  # the level of a lamp or a window, and the most of a frame that these take with their glow
-_BALANCES = 0.6, 0.75  # edges in the weakest channel relative to the strongest: in coloured light, and in white
+_BALANCES = 0.6, 0.68  # edges in the weakest channel relative to the strongest: in coloured light, and in white
 _EDGE = 25  # step in levels beyond which an edge gains little weight, or white captions would prevail
 _BLACK = 2  # the highest level in the bars around a picture
 _ROOM = 9  # pixels of the thumbnail over which the gain falls off
