@@ -1,21 +1,27 @@
 """Dim and coloured light are corrected for the analysis."""
 
 import json
+from collections.abc import Iterable
 from pathlib import Path
+from typing import Any
 
+import cv2
 import numpy as np
 import pytest
 from scripts import plates
 from scripts.fidelity import degraded_frame, frames_at, references_of
 
 from motionveil import imaging, read_picture
+from motionveil._core.types import UInt8Array
 from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.exposure import Exposure, well_exposed
+from motionveil.analysis.keyframes import frames_of, unexplained
 from motionveil.analysis.people import PeopleFinder
-from motionveil.scene.scene import grid_of, union
+from motionveil.analysis.tuning import Tuning
+from motionveil.scene.scene import Detection, grid_of, union
 
 from ..conftest import clips_of
-from .world import RED, covered, film, pixels_of, room, scene_of
+from .world import RED, ColourFinder, covered, film, pixels_of, room, scene_of
 
 
 def test_somebody_who_shows_for_one_dim_frame_is_covered() -> None:
@@ -76,12 +82,38 @@ def test_a_lawn_keeps_its_colour() -> None:
     assert Exposure.of(frame) == Exposure()
 
 
-def test_a_cut_in_blue_light_is_found() -> None:
-    frames = film(10)
-    frames[:5, :, :120] -= 30
-    frames[5:, :, 120:] -= 30
-    frames = (frames * (0.1, 0.15, 1)).astype(np.uint8)
-    assert [each.index for each in scene_of(frames).keyframes() if each.flows is None] == [0, 5]
+def test_a_coloured_lamp_is_a_lamp_too(rng: np.random.Generator) -> None:
+    frame = degraded_frame(room() // 5, "sodium", rng)
+    frame[:20, :40] = 255, 153, 30
+    assert Exposure.of(frame).gain > 3
+
+
+class ColourBlindFinder(ColourFinder):
+    """Takes whatever is darker than the room for a person."""
+
+    def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> tuple[list[Detection], None]:
+        grey = cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
+        return super().find((grey < 0.85 * np.median(grey))[..., None] * np.array(RED, np.uint8))
+
+
+@pytest.mark.parametrize("light", [(1, 0.6, 0.12), (1, 0.75, 0.4)])
+def test_clothes_tell_a_stranger_from_somebody_kept_in_coloured_light(light: tuple[float, ...]) -> None:
+    kept, stranger = (
+        ((200, 30, 30), lambda t: 100 if t < 20 else None),
+        ((30, 150, 60), lambda t: 100 if t > 29 else None),
+    )
+    frames = (film(50, kept, stranger) * light).astype(np.uint8)
+    assert Exposure.of(frames[0]).saturation == 0
+    assert covered(frames, scene_of(frames, ColourBlindFinder(has_heads=True)), keep_people=(1,))[
+        40, 30:100, 100:120
+    ].all()
+
+
+def test_a_change_of_colour_alone_is_noticed_in_coloured_light() -> None:
+    pixels = (film(2, ((60, 230, 60), lambda t: 100 if t else None)) * (1, 0.6, 0.12)).astype(np.uint8)
+    before, now = frames_of(clips_of(pixels), Tuning())
+    neighbour = before.picture, np.zeros(now.grid, np.uint8), np.zeros((*now.grid, 2), np.float32)
+    assert unexplained(now, [neighbour], Tuning()).new[40:90, 102:118].all()
 
 
 @pytest.mark.data

@@ -105,7 +105,8 @@ class Analyser:
         with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
         for keyframe in self._at_first_look(frames):
-            finder = Finder.of(next(each for each in copies if each.index == keyframe.index).bright, self.landmarks)
+            frame = next(each for each in copies if each.index == keyframe.index)
+            finder = Finder.of(frame.bright, self.landmarks, frame.coloured)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
             yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
@@ -180,7 +181,7 @@ class Analyser:
         grid, flow = look.frame.grid, displacements(_flows(steps))[1][0]
         if not (lost := [moved for each in traces if (moved := each.moved(flow, grid)).is_lost(people)]):
             return look
-        finder = Finder.of(image := look.frame.bright, self.landmarks)
+        finder = Finder.of(image := look.frame.bright, self.landmarks, look.frame.coloured)
         people = followed(people, lost, finder)
         lost = [each for each in lost if each.is_body and each.is_lost(people)]
         if self.people is not None:
@@ -246,6 +247,9 @@ class Analyser:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
         image = np.asarray(frame.image)
         people, opinion = self._people(frame.exposure.corrected(image), frame.index, opinion, places)
+        if people:
+            picture = imaging.resize_image(frame.exposure.brightened(image), frame.grid)
+            people = [with_colours(each, picture) for each in people]
         things = [each for finder in self.things for each in finder(image)]
         return _Look(frame, opinion, (*people, *things), owners_of(people, grid_of(*image.shape[:2])))
 
@@ -260,9 +264,7 @@ class Analyser:
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:
             people = self._described(people, image, opinion)
-        picture = imaging.resize_image(image, grid)
-        people = [with_colours(each, picture) for each in (joined_at_seam(people, grid) if self.wraps else people)]
-        return people, opinion
+        return joined_at_seam(people, grid) if self.wraps else people, opinion
 
     def _described(self, found: Sequence[Detection], image: UInt8Array, opinion: Opinion) -> list[Detection]:
         """Add landmarks. Where that fails, DINOv2 corrects owners or outlines, and it is tried again."""

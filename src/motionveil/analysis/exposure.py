@@ -30,37 +30,48 @@ class Exposure(NamedTuple):
         gain: The factor, 1 or more, by which it is too dark.
         saturation: From 0 to 1, the share of its colour that is kept. Under a sodium lamp or through night vision, the
             networks do better in grey than with a white balance, which amplifies the noise of the weak channels.
+        loss: The factor, 1 or more, by which that darkens it.
     """
 
     gain: float = 1.0
     saturation: float = 1.0
+    loss: float = 1.0
 
     @classmethod
     def of(cls, frame: Picture) -> Exposure:
         """That of a single frame (H, W, 3) uint8 RGB."""
         return _measured(frame)[0]
 
+    def brightened(self, frame: Picture) -> UInt8Array:
+        """A frame (H, W, 3) uint8 RGB with all its colour, which reveals changes and tells people apart."""
+        return _brightened(frame, self.gain)
+
     def corrected(self, frame: Picture) -> UInt8Array:
-        """A frame (H, W, 3) uint8 RGB as the networks see it. The gain falls off around what may be a well-lit face."""
-        frame = _desaturated(np.asarray(frame), self.saturation)
-        if self.gain == 1:
-            return frame
-        levels = _levels(imaging.resize_image(frame, _THUMBNAIL)).clip(1)
-        gains = (255 / cv2.dilate(levels, np.ones((_ROOM + 2,) * 2, np.uint8))).clip(1, self.gain)
-        steps = cv2.convertScaleAbs(cv2.blur(gains, (_ROOM, _ROOM)), alpha=64)
-        return np.asarray(cv2.multiply(frame, imaging.resize_image(cv2.merge([steps] * 3), frame.shape), scale=1 / 64))
+        """A frame (H, W, 3) uint8 RGB as the networks see it."""
+        return _brightened(_desaturated(np.asarray(frame), self.saturation), min(self.gain * self.loss, _GAINS[0]))
+
+
+def _brightened(frame: Picture, gain: float) -> UInt8Array:
+    """A frame times a gain, which falls off around what is well lit: it may be a face."""
+    if gain == 1:
+        return np.asarray(frame)
+    levels = _levels(imaging.resize_image(frame, _THUMBNAIL)).clip(1)
+    gains = (255 / cv2.dilate(levels, np.ones((_ROOM + 2,) * 2, np.uint8))).clip(1, gain)
+    steps = cv2.convertScaleAbs(cv2.blur(gains, (_ROOM, _ROOM)), alpha=64)
+    factors = imaging.resize_image(cv2.merge([steps] * 3), frame.shape)
+    return np.asarray(cv2.multiply(np.asarray(frame), factors, scale=1 / 64))
 
 
 def _measured(frame: Picture) -> tuple[Exposure, float]:
     """The result of `Exposure.of`, and the median level between black bars."""
-    thumbnail = imaging.resize_image(frame, _THUMBNAIL)
-    saturation = float(np.interp(_balance(thumbnail), _BALANCES, (0, 1)))
-    levels = _levels(_desaturated(thumbnail, saturation))
+    levels = _levels(thumbnail := imaging.resize_image(frame, _THUMBNAIL))
     picture = levels[levels.max(1) > _BLACK][:, levels.max(0) > _BLACK]
     median = float(np.median(picture)) if picture.size else 0
     lamps = imaging.dilate(levels >= _LAMP, _ROOM)  # they say nothing about the light on people
-    white = np.percentile(levels[~lamps] if lamps.mean() <= _LAMPS else levels, 99)
-    return Exposure(float(np.interp(white, _WHITES, _GAINS)), saturation), max(1.0, median)
+    gain = np.interp(np.percentile(levels[~lamps] if lamps.mean() <= _LAMPS else levels, 99), _WHITES, _GAINS)
+    saturation = float(np.interp(_balance(thumbnail), _BALANCES, (0, 1)))
+    loss = (levels.mean() + 1) / (_levels(_desaturated(thumbnail, saturation)).mean() + 1)
+    return Exposure(float(gain), saturation, float(loss)), max(1.0, median)
 
 
 def _balance(thumbnail: UInt8Array) -> float:
@@ -86,7 +97,7 @@ def _levels(image: UInt8Array) -> UInt8Array:
 
 
 def well_exposed(clips: Iterable[Clip]) -> Iterator[tuple[Clip, list[Exposure]]]:
-    """Yield each clip of a video with corrected frames, and their exposures.
+    """Yield each clip of a video with brightened frames, and their exposures.
 
     The gain jumps only as far as the light does. Any other jump would look like a cut, and like other clothes.
     """
@@ -98,5 +109,5 @@ def well_exposed(clips: Iterable[Clip]) -> Iterator[tuple[Clip, list[Exposure]]]
             (low, high), drift = sorted((gain, gain * light / median)), 2 ** min(abs(time - then) / _DOUBLING, 2)
             exposures.append(wanted._replace(gain=min(max(wanted.gain, low / drift), high * drift)))
             last = time, exposures[-1].gain, median
-        frames = map(Exposure.corrected, exposures, clip.frames)
-        yield clip if {*exposures} <= {Exposure()} else replace(clip, frames=np.stack([*frames])), exposures
+        frames, is_dim = map(Exposure.brightened, exposures, clip.frames), any(each.gain > 1 for each in exposures)
+        yield replace(clip, frames=np.stack([*frames])) if is_dim else clip, exposures

@@ -35,7 +35,7 @@ class Frame:
     """A frame.
 
     Attributes:
-        picture: Corrected and on the grid, (rows, columns, 3) YCrCb. A yellow shirt can have the luma of grass.
+        picture: Brightened and on the grid, (rows, columns, 3) YCrCb. A yellow shirt can have the luma of grass.
         flow: See `Keyframe.flows`; None if a shot begins.
     """
 
@@ -60,6 +60,11 @@ class Frame:
         """The image in which people are looked for."""
         return self.exposure.corrected(self.image)
 
+    @property
+    def coloured(self) -> UInt8Array | None:
+        """The same with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
+        return self.exposure.brightened(self.image) if self.exposure.saturation < 1 else None
+
 
 def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
@@ -80,7 +85,7 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
             recent.append(imaging.resize_image(cv2.extractChannel(picture, 0), (2 * coarse[0], 2 * coarse[1])))
             triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
-            if (exposure := exposures[index]) != Exposure():  # only now, as the gain would undo a fade
+            if (exposure := exposures[index]).gain > 1:  # only now, as the gain would undo a fade
                 picture = _picture(clip.frames[index], grid)
             yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, exposure)
 

@@ -155,20 +155,20 @@ class Finder:
     image: UInt8Array
     scale: float
     grid: tuple[int, int]
+    coloured: UInt8Array | None = None
 
     @classmethod
-    def of(cls, frame: UInt8Array, estimator: LandmarkEstimator) -> Finder:
-        """The finder for a frame (H, W, 3) uint8 RGB."""
+    def of(cls, frame: UInt8Array, estimator: LandmarkEstimator, coloured: UInt8Array | None = None) -> Finder:
+        """The finder for a frame (H, W, 3) uint8 RGB. coloured: the same with its colours, if it was turned grey."""
         grid = grid_of(*frame.shape[:2])
         scale = min(2.0, frame.shape[0] / grid[0])
-        return cls(
-            estimator, imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale))), scale, grid
-        )
+        image = imaging.resize_image(frame, (round(grid[0] * scale), round(grid[1] * scale)))
+        return cls(estimator, image, scale, grid, coloured)
 
     @cached_property
     def picture(self) -> UInt8Array:
-        """The image on the grid, (rows, columns, 3)."""
-        return imaging.resize_image(self.image, self.grid)
+        """The colours of the image on the grid, (rows, columns, 3)."""
+        return imaging.resize_image(self.image if self.coloured is None else self.coloured, self.grid)
 
     def crop(self, square: Square, size: int) -> UInt8Array:
         """See `Square.crop`."""
