@@ -1,7 +1,7 @@
 """Dim and coloured light are corrected for the analysis."""
 
 import json
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
@@ -16,9 +16,11 @@ from motionveil._core.types import UInt8Array
 from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.exposure import Exposure, well_exposed
 from motionveil.analysis.keyframes import frames_of, unexplained
+from motionveil.analysis.opinion import Opinion
 from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.scene import Detection, grid_of, union
+from motionveil.networks.dinov2 import PersonMaps
+from motionveil.scene.scene import grid_of, union
 
 from ..conftest import clips_of
 from .world import RED, ColourFinder, covered, film, pixels_of, room, scene_of
@@ -88,12 +90,22 @@ def test_a_coloured_lamp_is_a_lamp_too(rng: np.random.Generator) -> None:
     assert Exposure.of(frame).gain > 3
 
 
-class ColourBlindFinder(ColourFinder):
-    """Takes whatever is darker than the room for a person."""
+class MaskFinder(ColourFinder):
+    """Finds people in the mask that a function makes of a frame."""
 
-    def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> tuple[list[Detection], None]:
-        grey = cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
-        return super().find((grey < 0.85 * np.median(grey))[..., None] * np.array(RED, np.uint8))
+    def __init__(self, mask_of: Callable[[UInt8Array], np.ndarray]) -> None:
+        super().__init__(has_heads=True)
+        self.mask_of = mask_of
+
+    def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> Any:
+        mask = self.mask_of(frame)
+        maps = PersonMaps(mask.astype(np.float32), *(np.zeros((*mask.shape, each), np.float32) for each in (10, 2)))
+        return super().find(mask[..., None] * np.array(RED, np.uint8))[0], Opinion.of(maps, mask.shape)
+
+
+def is_dark(frame: UInt8Array) -> np.ndarray:
+    grey = cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
+    return np.asarray(grey < 0.85 * np.median(grey))
 
 
 @pytest.mark.parametrize("light", [(1, 0.6, 0.12), (1, 0.75, 0.4)])
@@ -104,9 +116,7 @@ def test_clothes_tell_a_stranger_from_somebody_kept_in_coloured_light(light: tup
     )
     frames = (film(50, kept, stranger) * light).astype(np.uint8)
     assert Exposure.of(frames[0]).saturation == 0
-    assert covered(frames, scene_of(frames, ColourBlindFinder(has_heads=True)), keep_people=(1,))[
-        40, 30:100, 100:120
-    ].all()
+    assert covered(frames, scene_of(frames, MaskFinder(is_dark)), keep_people=(1,))[40, 30:100, 100:120].all()
 
 
 def test_a_change_of_colour_alone_is_noticed_in_coloured_light() -> None:
@@ -133,3 +143,11 @@ def test_a_plate_is_found_through_night_vision(data_dir: Path) -> None:
     cover = plates.cover_of([read_picture(folder / photo["file"])], 0, plates.method_for("plate"), "green")
     tally.add(cover, photo["plates"])
     assert tally.boxes[0][1] >= plates.COVERED
+
+
+def test_somebody_whom_only_colour_sets_off_is_found_in_coloured_light() -> None:
+    frames = film(5, (RED, lambda t: 100))
+    tinted = (frames * (0.45, 0.4, 1)).astype(np.uint8)
+    assert Exposure.of(tinted[0]).saturation == 0
+    scene = scene_of(tinted, MaskFinder(lambda frame: frame[..., 0] > frame[..., 2]))
+    assert covered(tinted, scene)[pixels_of(frames, RED)].all()

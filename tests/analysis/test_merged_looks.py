@@ -7,7 +7,7 @@ import pytest
 
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.gaps import carried
-from motionveil.analysis.people import _merged
+from motionveil.analysis.people import merged
 from motionveil.analysis.refinement import Summary, doubts_of, keyed, numbered, resolve, summarise
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
@@ -23,7 +23,7 @@ def body(left: int, width: int) -> Detection:
 
 
 def test_a_look_that_takes_two_people_for_one_draws_neither_twice() -> None:
-    one, two = _merged([body(10, 20), body(30, 20)], [body(5, 45)])
+    one, two = merged([body(10, 20), body(30, 20)], [body(5, 45)])
     assert one.within(two.box).all()
     assert (one.silhouette.sum(), two.silhouette.sum()) == (25 * 60, 20 * 60)
 
@@ -40,7 +40,7 @@ def test_a_gap_is_covered_from_both_ends_and_drawn_from_the_nearer() -> None:
 def test_a_hand_in_front_of_somebody_else_stays_a_hand() -> None:
     both, hand = body(5, 45), 1 + BODY_PARTS.index("hand")
     both.cells[:10, -10:] = hand
-    assert (_merged([body(10, 20), body(30, 20)], [both])[1].cells == hand).sum() == 100
+    assert (merged([body(10, 20), body(30, 20)], [both])[1].cells == hand).sum() == 100
 
 
 @pytest.mark.parametrize(("index", "score", "number"), [(1, 0.6, 0), (1, 0.9, 1), (0, 0.6, 1), (2, 0.6, 1)])

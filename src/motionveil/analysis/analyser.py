@@ -42,7 +42,7 @@ from .landmarks import Finder, with_colours, with_landmarks
 from .merging import separated
 from .opinion import Opinion
 from .ownership import reassigned, with_pieces
-from .people import PeopleFinder, joined_at_seam
+from .people import PeopleFinder, joined_at_seam, merged
 from .plausibility import has_face
 from .poses import SecondLook
 from .poses.crossing import with_own_arms
@@ -240,13 +240,13 @@ class Analyser:
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""
-        people, _ = self._people(Exposure.of(image).corrected(image), index, None, ())
+        people, _ = self._people(image, Exposure.of(image), index, None, ())
         return [*people, *(each for finder in self.things for each in finder(image))]
 
     def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
         image = np.asarray(frame.image)
-        people, opinion = self._people(frame.exposure.corrected(image), frame.index, opinion, places)
+        people, opinion = self._people(image, frame.exposure, frame.index, opinion, places)
         if people:
             picture = imaging.resize_image(frame.exposure.brightened(image), frame.grid)
             people = [with_colours(each, picture) for each in people]
@@ -254,13 +254,16 @@ class Analyser:
         return _Look(frame, opinion, (*people, *things), owners_of(people, grid_of(*image.shape[:2])))
 
     def _people(
-        self, image: UInt8Array, index: int, opinion: Opinion | None, places: Sequence[Box]
+        self, frame: UInt8Array, exposure: Exposure, index: int, opinion: Opinion | None, places: Sequence[Box]
     ) -> tuple[list[Detection], Opinion | None]:
         if self.people is None:
             return [], None
-        grid = grid_of(*image.shape[:2])
-        boxes = [box for source in self.sources for box in on_grid(source(image, index, opinion is None), image)]
+        image, grid, is_thorough = exposure.corrected(frame), grid_of(*frame.shape[:2]), opinion is None
+        boxes = [box for source in self.sources for box in on_grid(source(image, index, is_thorough), image)]
         people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
+        if is_thorough and exposure.saturation < 1:  # a trace of colour can be all that sets somebody off from a bed
+            more, second = self.people.find(exposure.brightened(frame))
+            people, opinion = merged(people, more), opinion.with_people_of(second)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:
             people = self._described(people, image, opinion)

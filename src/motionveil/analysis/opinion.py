@@ -106,6 +106,14 @@ class Opinion(NamedTuple):
         """A new, coarser opinion with the heads of both, if any of this one is stale."""
         return new._replace(head=np.maximum(new.head, self.head)) if self.is_stale.any() else self
 
+    def with_people_of(self, other: Opinion) -> Opinion:
+        """A copy that also sees whomever another opinion on the same frame sees."""
+        person, bound, alone = map(np.maximum, self[:3], other[:3])
+        parts = np.where(other.person > self.person, other.parts, self.parts)
+        return self._replace(
+            person=person, bound=bound, alone=alone, parts=parts, head=np.maximum(self.head, other.head)
+        )
+
     def with_close_look(self, close: Opinion, window: Box, box: Box) -> Opinion:
         """A copy with the opinion on a window, in a box inside it. Whom the first look saw clearly, it keeps."""
         fields: Any = (each.copy() for each in self)

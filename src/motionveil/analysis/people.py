@@ -133,11 +133,11 @@ class PeopleFinder:
             if box_iou(np.array(box, np.float32), looked).max(initial=0) < 0.4 and not _is_taken(box, found):
                 looked = np.vstack([looked, np.array(box, np.float32)])
                 people, opinion = self._close_look(frame, box, opinion, may_ask=is_thorough)
-                found = _merged(found, people)
-        found = _merged(found, [each for each in small if each.score >= _SURE])
+                found = merged(found, people)
+        found = merged(found, [each for each in small if each.score >= _SURE])
         for box, turn in self._lying(frame, found) if is_thorough else ():
             people, opinion = self._turned_look(frame, box, turn, opinion)
-            found = _merged(found, people)
+            found = merged(found, people)
         found = [_with_room(each, opinion) for each in (*found, *_indistinct(found, opinion, self.thresholds))]
         found = with_faint_people(found, opinion, partial(self._turned_opinion, frame)) if is_thorough else found
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
@@ -174,7 +174,7 @@ class PeopleFinder:
         """The people in a whole frame, and the cells that the segmenter takes for people before DINOv2 objects."""
         shares, found, seen = opinion.turns(), list[Detection](), np.zeros(opinion.grid, bool)
         for turn in sorted({0, *np.flatnonzero(shares >= _TURNED).tolist()}, key=lambda turn: -shares[turn]):
-            found = _merged(found, _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds))
+            found = merged(found, _mixed(segment(turn), opinion, whole(opinion.grid), self.thresholds))
             seen |= imaging.resize_map(segment(turn).person, opinion.grid) >= self.thresholds[1]
         found = _with_unclaimed(found, opinion, patches, self.thresholds)
         return [self._with_head(each, segment, opinion) if _lies(each, opinion.grid) else each for each in found], seen
@@ -489,21 +489,21 @@ def _is_taken(box: Box, found: Sequence[Detection]) -> bool:
     return bool(found) and float(np.any([each.within(box) for each in found], 0).mean()) > 0.45
 
 
-def _merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Detection]:
+def merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Detection]:
     """Add the detections of another look. One that shares half its cells with an earlier one is the same person."""
-    merged = list(found)
+    people = list(found)
     for other in others:
         size = np.count_nonzero(other.cells)
         shares = [shared_cells(each, other) / min(size, np.count_nonzero(each.cells)) for each in found]
         if max(shares, default=0) < 0.5:
-            merged.append(other)
+            people.append(other)
         else:
             index = int(np.argmax(shares))
-            for number, each in enumerate(merged if merged[index].score < CERTAIN else ()):
+            for number, each in enumerate(people if people[index].score < CERTAIN else ()):
                 if number != index and shared_cells(each, other):
-                    other, merged[number] = _giving_way(other, each)
-            merged[index] = _extended(merged[index], other)
-    return merged
+                    other, people[number] = _giving_way(other, each)
+            people[index] = _extended(people[index], other)
+    return people
 
 
 def _giving_way(person: Detection, neighbour: Detection) -> tuple[Detection, Detection]:
