@@ -11,7 +11,7 @@ BENCH_CHANGED = $(CI)$(shell (git diff --name-only main -- bench && git status -
 # Where Python may not keep what it has compiled, every process that a test starts compiles everything again.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test test-all coverage style lint format docs encoder dinov2 sam2 clean
+.PHONY: demo test test-all coverage style lint format docs encoder dinov2 fences sam2 clean
 
 # One stamp per set of packages: repeated runs install nothing.
 $(VENV)/demo: PACKAGES := --editable .
@@ -76,6 +76,10 @@ encoder: $(VENV)/recipes
 # Write the embedded DINOv2 and train its heads again: make dinov2 DATA=folder with parts/, parts_indoor/, wild/ and coco/
 dinov2: $(VENV)/recipes
 	$(BIN)/python -m recipes.dinov2.train --data "$(DATA)"
+
+# Train the network that finds fences again: make fences DATA=folder with parts/, parts_indoor/ and wild/
+fences: $(VENV)/recipes
+	$(BIN)/python -m recipes.fences.train --data "$(DATA)" --out src/motionveil/assets/fences.onnx
 
 # Write the embedded SAM 2.1 again
 sam2: $(VENV)/recipes

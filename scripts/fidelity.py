@@ -10,8 +10,8 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 * With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands (install mediapipe 0.10)
   finds again in the result, within a fifth of the hand's size of where it finds them in the original.
 
-``--degrade`` first makes the clips dim; dim with a lamp in view; grey, flat and noisy; or lit by sodium lamps, by blue
-stage light, or green as through night vision. Use another output folder for each kind.
+``--degrade`` first makes the clips dim; dim with a lamp in view; grey, flat and noisy; lit by sodium lamps or by blue
+stage light; green as through night vision; or it draws a net or bars over them. Use an output folder for each kind.
 Scenes and results that are in the output folder already are used again.
 """
 
@@ -53,7 +53,15 @@ DEGRADATIONS: dict[str, Callable[[np.ndarray, np.ndarray, np.ndarray], np.ndarra
     "sodium": lambda frame, grey, noise: grey * (1.0, 0.6, 0.12) + noise,
     "blue": lambda frame, grey, noise: frame * (0.18, 0.25, 1.0) + noise,
     "green": lambda frame, grey, noise: (grey + 3 * noise) * (0.25, 1.0, 0.25),
+    "net": lambda frame, grey, noise: np.where(_lines(grey, 20, 0.1, 1) | _lines(grey, 20, 0.1, -1), 170, frame),
+    "bars": lambda frame, grey, noise: np.where(_lines(grey, 9, 0.18, 0), (215, 210, 200), frame),
 }
+
+
+def _lines(image: np.ndarray, count: int, width: float, slant: int) -> np.ndarray:
+    """The mask (H, W, 1) of parallel lines, `count` of them along the short side. width: relative to their distance."""
+    rows, columns = np.ogrid[: image.shape[0], : image.shape[1]]
+    return np.asarray((columns + slant * rows) * count / min(image.shape[:2]) % 1 < width)[..., None]
 
 
 class Reference(NamedTuple):

@@ -1,9 +1,7 @@
 """Dim and coloured light are corrected for the analysis."""
 
 import json
-from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
@@ -16,14 +14,12 @@ from motionveil._core.types import UInt8Array
 from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.exposure import Exposure, well_exposed
 from motionveil.analysis.keyframes import frames_of, unexplained
-from motionveil.analysis.opinion import Opinion
 from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.tuning import Tuning
-from motionveil.networks.dinov2 import PersonMaps
 from motionveil.scene.scene import grid_of, union
 
 from ..conftest import clips_of
-from .world import RED, ColourFinder, covered, film, pixels_of, room, scene_of
+from .world import RED, MaskFinder, covered, film, pixels_of, room, scene_of
 
 
 def test_somebody_who_shows_for_one_dim_frame_is_covered() -> None:
@@ -88,19 +84,6 @@ def test_a_coloured_lamp_is_a_lamp_too(rng: np.random.Generator) -> None:
     frame = degraded_frame(room() // 5, "sodium", rng)
     frame[:20, :40] = 255, 153, 30
     assert Exposure.of(frame).gain > 3
-
-
-class MaskFinder(ColourFinder):
-    """Finds people in the mask that a function makes of a frame."""
-
-    def __init__(self, mask_of: Callable[[UInt8Array], np.ndarray]) -> None:
-        super().__init__(has_heads=True)
-        self.mask_of = mask_of
-
-    def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> Any:
-        mask = self.mask_of(frame)
-        maps = PersonMaps(mask.astype(np.float32), *(np.zeros((*mask.shape, each), np.float32) for each in (10, 2)))
-        return super().find(mask[..., None] * np.array(RED, np.uint8))[0], Opinion.of(maps, mask.shape)
 
 
 def is_dark(frame: UInt8Array) -> np.ndarray:

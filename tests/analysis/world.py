@@ -12,7 +12,9 @@ import numpy as np
 
 from motionveil._core.types import BODY_PARTS, Float32Array, UInt8Array, VideoInfo
 from motionveil.analysis.analyser import Analyser, refine
+from motionveil.analysis.opinion import Opinion
 from motionveil.analysis.tuning import Tuning
+from motionveil.networks.dinov2 import PersonMaps
 from motionveil.pipeline.networks import Networks
 from motionveil.pipeline.stretches import record
 from motionveil.rendering.selection import Selection, Where
@@ -60,6 +62,9 @@ class ColourFinder:
     has_heads: bool = False
     looks: list[int] = field(default_factory=list)
 
+    def fences(self, frame: Any) -> Float32Array:
+        return np.zeros((1, 1), np.float32)
+
     def glance(self, frame: UInt8Array, places: Iterable[Any], cells: np.ndarray) -> bool:
         return bool((np.ptp(frame, axis=2) >= self.saturation)[cells].any())
 
@@ -80,6 +85,19 @@ class ColourFinder:
                 for each in people
             ]
         return [each for each in people if each.score], None
+
+
+class MaskFinder(ColourFinder):
+    """Finds people in the mask that a function makes of a frame."""
+
+    def __init__(self, mask_of: Callable[[UInt8Array], np.ndarray]) -> None:
+        super().__init__(has_heads=True)
+        self.mask_of = mask_of
+
+    def find(self, frame: UInt8Array, places: Iterable[Any] = (), opinion: None = None) -> Any:
+        mask = self.mask_of(frame)
+        maps = PersonMaps(mask.astype(np.float32), *(np.zeros((*mask.shape, each), np.float32) for each in (10, 2)))
+        return super().find(mask[..., None] * np.array(RED, np.uint8))[0], Opinion.of(maps, mask.shape)
 
 
 class ColourNetworks(Networks):

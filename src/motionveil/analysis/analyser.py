@@ -15,14 +15,13 @@ from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
-from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, union, whole
+from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
 from .confirmation import Confirmation
 from .contours import with_contours
-from .exposure import Exposure
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
@@ -98,9 +97,9 @@ class Analyser:
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
         if self.people is None or self.landmarks is None:
-            yield from self._at_first_look(frames_of(clips, self.tuning))
+            yield from self._at_first_look(self._frames(clips))
             return
-        (frames, copies), classifier = fork(frames_of(clips, self.tuning)), self.people.classifier
+        (frames, copies), classifier = fork(self._frames(clips)), self.people.classifier
         propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
         with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
@@ -110,6 +109,9 @@ class Analyser:
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
             yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
+
+    def _frames(self, clips: Iterable[Clip]) -> Iterator[Frame]:
+        return frames_of(clips, self.tuning, self.people.fences if self.people else None)
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)
@@ -127,7 +129,7 @@ class Analyser:
 
     def _live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         tuning, summaries, count = self.tuning, dict[int, Summary](), 0
-        tracked = separated(self._at_first_look(frames_of(clips, tuning)), tuning)
+        tracked = separated(self._at_first_look(self._frames(clips)), tuning)
         windows, firsts = fork(_with_future(summarise(tracked, summaries, tuning), tuning.look_ahead))
         for window, keyframe in zip(windows, carried((each[0] for each in firsts), summaries, tuning), strict=True):
             *_, keyframe = carried(reversed([keyframe, *window[1:]]), summaries, tuning, backwards=True)
@@ -240,29 +242,33 @@ class Analyser:
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""
-        people, _ = self._people(image, Exposure.of(image), index, None, ())
+        people, _ = self._people(Frame.alone(image, index, self.people.fences if self.people else None), None, ())
         return [*people, *(each for finder in self.things for each in finder(image))]
 
     def _look(self, frame: Frame, opinion: Opinion | None = None, places: Sequence[Box] = ()) -> _Look:
         """Run the networks on a frame; thoroughly, unless there is an opinion on it. places: see `PeopleFinder`."""
-        image = np.asarray(frame.image)
-        people, opinion = self._people(image, frame.exposure, frame.index, opinion, places)
+        people, opinion = self._people(frame, opinion, places)
         if people:
-            picture = imaging.resize_image(frame.exposure.brightened(image), frame.grid)
+            picture = imaging.resize_image(frame.exposure.brightened(frame.clear), frame.grid)
             people = [with_colours(each, picture) for each in people]
-        things = [each for finder in self.things for each in finder(image)]
-        return _Look(frame, opinion, (*people, *things), owners_of(people, grid_of(*image.shape[:2])))
+        things = [each for finder in self.things for each in finder(np.asarray(frame.image))]
+        return _Look(frame, opinion, (*people, *things), owners_of(people, frame.grid))
 
     def _people(
-        self, frame: UInt8Array, exposure: Exposure, index: int, opinion: Opinion | None, places: Sequence[Box]
+        self, frame: Frame, opinion: Opinion | None, places: Sequence[Box]
     ) -> tuple[list[Detection], Opinion | None]:
         if self.people is None:
             return [], None
-        image, grid, is_thorough = exposure.corrected(frame), grid_of(*frame.shape[:2]), opinion is None
-        boxes = [box for source in self.sources for box in on_grid(source(image, index, is_thorough), image)]
+        image, grid, is_thorough = frame.bright, frame.grid, opinion is None
+        boxes = [
+            box
+            for source in self.sources  # the audit relies on them, so they do not share the errors of `without_fence`
+            for box in on_grid(source(frame.exposure.corrected(frame.image), frame.index, is_thorough), image)
+        ]
         people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
-        if is_thorough and exposure.saturation < 1:  # a trace of colour can be all that sets somebody off from a bed
-            more, second = self.people.find(exposure.brightened(frame))
+        # A trace of colour can be all that sets somebody off from a bed, and a thin limb can pass for a bar.
+        if is_thorough and (frame.exposure.saturation < 1 or frame.clear is not frame.image):
+            more, second = self.people.find(frame.exposure.brightened(frame.image))
             people, opinion = merged(people, more), opinion.with_people_of(second)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:

@@ -16,6 +16,7 @@ from ..scene.motion import displacements, grown, shift_of
 from ..scene.scene import FRINGE, Box, Detection, Keyframe, area, grid_of, shared_cells, slices, united
 from ..scene.storage import Scene
 from .exposure import Exposure
+from .fences import without_fence
 from .gaps import changed_in
 from .heads import with_head
 from .landmarks import Finder, with_landmarks
@@ -84,7 +85,7 @@ class PersonFollower:
         return found or (expected.as_fringe() if changed > 0.5 else expected)
 
     def _best(self, frame: UInt8Array, expected: Detection, place: Box, least: float) -> Detection | None:
-        frame = Exposure.of(frame).corrected(frame)
+        frame = Exposure.of(frame).corrected(without_fence(frame, self.finder.fences))
         found = max(self.finder.find(frame, [place])[0], key=lambda each: _mask_iou(each, expected), default=None)
         if found is None or _mask_iou(found, expected) <= least:
             return None

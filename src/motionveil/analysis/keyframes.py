@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import NamedTuple
 
 import cv2
@@ -20,6 +21,7 @@ from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import PERSON, Box, Detection, grid_of, slices
 from .bodies import TRUNK
 from .exposure import Exposure, well_exposed
+from .fences import FenceFinder, without_fence
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
@@ -46,6 +48,13 @@ class Frame:
     flow: Float32Array | None
     is_fading: bool
     exposure: Exposure = Exposure()  # noqa: RUF009
+    fences: FenceFinder | None = None
+
+    @classmethod
+    def alone(cls, image: UInt8Array, index: int, fences: FenceFinder | None) -> Frame:
+        """A frame (H, W, 3) uint8 RGB without neighbours."""
+        picture = _picture((exposure := Exposure.of(image)).brightened(image), grid_of(*image.shape[:2]))
+        return cls(index, 0.0, image, picture, None, False, exposure, fences)
 
     @property
     def grid(self) -> tuple[int, int]:
@@ -55,18 +64,23 @@ class Frame:
     def grey(self) -> UInt8Array:
         return np.asarray(cv2.extractChannel(self.picture, 0))
 
+    @cached_property
+    def clear(self) -> Picture:
+        """See `without_fence`. Motion is measured in the image: paint that comes and goes would look like a cut."""
+        return without_fence(self.image, self.fences) if self.fences else self.image
+
     @property
     def bright(self) -> UInt8Array:
         """The image in which people are looked for."""
-        return self.exposure.corrected(self.image)
+        return self.exposure.corrected(self.clear)
 
     @property
     def coloured(self) -> UInt8Array | None:
         """The same with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
-        return self.exposure.brightened(self.image) if self.exposure.saturation < 1 else None
+        return self.exposure.brightened(self.clear) if self.exposure.saturation < 1 else None
 
 
-def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
+def frames_of(clips: Iterable[Clip], tuning: Tuning, fences: FenceFinder | None = None) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
     recent = deque[UInt8Array](maxlen=2 * _FADE + 1)
     originals, copies = fork(clips)
@@ -87,7 +101,7 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning) -> Iterator[Frame]:
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
             if (exposure := exposures[index]).gain > 1:  # only now, as the gain would undo a fade
                 picture = _picture(clip.frames[index], grid)
-            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, exposure)
+            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, exposure, fences)
 
 
 def _picture(image: Picture, grid: tuple[int, int]) -> UInt8Array:

@@ -14,6 +14,7 @@ from .. import imaging
 from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
 from ..networks.boxes import box_iou
 from ..networks.dinov2 import PATCH, OwnerMaps, PersonClassifier, PersonMaps
+from ..networks.fences import FenceSegmenter
 from ..networks.sam2 import MaskTracker
 from ..networks.segmenter import SIDE, Segmentation, Segmenter
 from ..scene.motion import grown
@@ -90,6 +91,10 @@ class PeopleFinder:
     @cached_property
     def classifier(self) -> PersonClassifier:
         return PersonClassifier(threads=self.threads)
+
+    @cached_property
+    def fences(self) -> FenceSegmenter:
+        return FenceSegmenter(threads=self.threads)
 
     @cached_property
     def mask_tracker(self) -> MaskTracker:

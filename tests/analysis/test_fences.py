@@ -1,0 +1,122 @@
+"""Fences, nets and rails are painted over for the analysis."""
+
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+from scripts.fidelity import degraded_frame, frames_at, references_of
+
+from motionveil import imaging
+from motionveil._core.types import Float32Array, UInt8Array
+from motionveil.analysis.analyser import Analyser
+from motionveil.analysis.fences import without_fence
+from motionveil.analysis.keyframes import frames_of
+from motionveil.analysis.people import PeopleFinder
+from motionveil.analysis.tuning import Tuning
+from motionveil.networks.fences import FenceSegmenter
+from motionveil.scene.scene import Detection, grid_of, union
+
+from ..conftest import clips_of
+from .world import RED, MaskFinder, analyser_of, covered, film, pixels_of, scene_of
+
+
+def black_pixels(frame: Any) -> Float32Array:
+    return np.asarray(np.asarray(frame).max(2) == 0, np.float32)
+
+
+def is_red(frame: UInt8Array) -> np.ndarray:
+    return np.asarray(np.ptp(frame, axis=2) > 50)
+
+
+class BehindBars(MaskFinder):
+    """Takes whatever is black for a fence."""
+
+    def fences(self, frame: Any) -> Float32Array:
+        return black_pixels(frame)
+
+
+def barred(frames: UInt8Array, distance: int = 6) -> UInt8Array:
+    return frames * (np.arange(frames.shape[-2]) % distance > 0)[:, None]
+
+
+def test_somebody_who_walks_behind_bars_is_one_person() -> None:
+    frames = film(20, (RED, lambda t: 40 + 3 * t))
+    scene = scene_of(barred(frames), BehindBars(is_red))
+    assert len(scene.tracks) == 1
+    assert covered(barred(frames), scene)[pixels_of(frames, RED)].all()
+
+
+def test_only_the_fence_is_painted_over() -> None:
+    frame = barred(bare := film(1)[0])
+    result, is_bar = np.asarray(without_fence(frame, black_pixels)), black_pixels(frame) > 0
+    assert (result[~is_bar] == bare[~is_bar]).all()
+    assert np.abs(result.astype(int) - bare)[is_bar].mean() < 8
+
+
+def test_a_few_lines_are_no_fence() -> None:
+    assert without_fence(frame := barred(film(1)[0], 120), black_pixels) is frame
+
+
+def test_paint_that_comes_and_goes_is_no_cut() -> None:
+    looks = count()
+
+    def find(frame: Any) -> Float32Array:
+        return black_pixels(frame) * (next(looks) % 2)
+
+    frames = [*frames_of(clips_of(barred(film(6), 3)), Tuning(), find)]
+    assert [each.bright.min() > 0 for each in frames] == [False, True] * 3
+    assert [each.flow is None for each in frames] == [True, *[False] * 5]
+
+
+def test_somebody_who_is_taken_for_a_fence_is_covered() -> None:
+    class Mistaken(MaskFinder):
+        def fences(self, frame: Any) -> Float32Array:
+            return is_red(frame).astype(np.float32)
+
+    frames = film(10, (RED, lambda t: 100))
+    finder = Mistaken(is_red)
+    assert not finder.find(np.asarray(without_fence(frames[0], finder.fences)))[0]
+    assert covered(frames, scene_of(frames, finder))[pixels_of(frames, RED)].all()
+
+
+def test_text_is_looked_for_in_the_original() -> None:
+    frames, seen = barred(film(2)), list[UInt8Array]()
+
+    def find_text(frame: UInt8Array) -> list[Detection]:
+        seen.append(frame)
+        return []
+
+    analyser = analyser_of(BehindBars(is_red), things=[find_text])
+    analyser.detect(frames[0])
+    list(analyser.keyframes(clips_of(frames)))
+    assert len(seen) == 3
+    assert all((each == frames[0]).all() for each in seen)
+
+
+@pytest.mark.parametrize("size", [(1, 1), (3, 5), (9, 5000), (2000, 31)])
+def test_frames_of_any_size(size: tuple[int, int], rng: np.random.Generator) -> None:
+    frame, segmenter = rng.integers(0, 256, (*size, 3), np.uint8), FenceSegmenter()
+    assert without_fence(frame, lambda image: np.maximum(segmenter(image), np.float32(0.9))).shape == frame.shape
+
+
+@pytest.mark.parametrize("kind", ["net", "bars"])
+def test_the_network_restores_a_photograph(kind: str, rng: np.random.Generator) -> None:
+    photo, segmenter = np.asarray(pytest.importorskip("skimage.data").astronaut(), np.uint8), FenceSegmenter()
+    fenced = degraded_frame(photo, kind, rng)
+    before, after = (
+        np.square(each - photo.astype(float)).mean() for each in (fenced, without_fence(fenced, segmenter))
+    )
+    assert after < before / 3
+    assert without_fence(photo, segmenter) is photo
+
+
+@pytest.mark.data
+@pytest.mark.parametrize("name", ["fall", "lying_on_bed"])
+def test_a_man_who_lies_behind_a_net_is_found(data_dir: Path, name: str, rng: np.random.Generator) -> None:
+    video = data_dir / "judge" / "clips" / f"{name}.mp4"
+    index, reference = max(references_of(data_dir, video).items())
+    frame = degraded_frame(frames_at(video, [index])[index], "net", rng)
+    cells = imaging.dilate(union(Analyser(PeopleFinder()).detect(frame), grid_of(*frame.shape[:2])), 5)
+    assert imaging.resize_map(cells.view(np.uint8), frame.shape)[next(reference.people())].mean() > 0.9
