@@ -21,7 +21,7 @@ WRITTEN = re.compile(r"(?<![\w.])print\(|click\.s?echo\(|click\.secho\(|sys\.std
 LAYERS = [
     {"_core"},
     {"imaging"},
-    {"drawing", "networks", "video", "scene"},
+    {"drawing", "inpainting", "networks", "video", "scene"},
     {"flow"},
     {"rendering"},
     {"selective"},
@@ -71,6 +71,11 @@ def test_the_layers_are_those_that_exist() -> None:
 def test_rendering_imports_no_network() -> None:
     for path in (path for path in MODULES if part_of(path, motionveil) in ("scene", "rendering")):
         assert not [each for each in imports_in(path, motionveil) if ".networks" in each.module]
+
+
+def test_analysis_imports_no_rendering() -> None:
+    for path in (path for path in MODULES if part_of(path, motionveil) == "analysis"):
+        assert not [each for each in imports_in(path, motionveil) if ".rendering" in each.module]
 
 
 def test_one_place_writes_to_the_terminal() -> None:

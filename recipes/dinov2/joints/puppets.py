@@ -9,8 +9,8 @@ import numpy as np
 
 from motionveil import imaging
 from motionveil.analysis.poses.affinity import SKULL
+from motionveil.inpainting import inpainted
 from motionveil.networks.landmarks import Square
-from motionveil.rendering.inpainting import inpainted
 from motionveil.scene.keypoints import ANKLE, ELBOW, HIP, INDEX, KNEE, SHOULDER, WRIST
 
 from ...encoder.data import CLASSES, PERSON

@@ -9,13 +9,13 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Picture
-from ..rendering.inpainting import inpainted
+from ..inpainting import inpainted
 
 FenceFinder = Callable[[Picture], Float32Array]
 """See `FenceSegmenter`."""
 
 _SURE, _LEAST = 0.8, 0.015  # a frame has a fence if this probability is reached in this share of it
-_FAINT, _SOLID = 0.1, 0.4  # probabilities from which a pixel is painted over in part, and altogether
+_FAINT, _SOLID = 0.05, 0.25  # probabilities from which a pixel is painted over in part, and altogether
 
 
 def without_fence(frame: Picture, find: FenceFinder) -> Picture:

@@ -13,7 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.errors import OptionError
 from .._core.types import Clip, Float32Array, Frames, UInt8Array
-from ..rendering.inpainting import inpainted
+from ..inpainting import inpainted
 
 _COLOURS = {"black": "#000000", "grey": "#737373", "white": "#ffffff"}
 _REFERENCE_SIDE = 224  # the short side for which blur and cells are given, as in the paper; they scale with the frame

@@ -5,7 +5,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask
-from ..rendering.inpainting import inpainted
+from ..inpainting import inpainted
 
 _RIM = 0.02  # width of the rim of a region, in which flow is partly that of the background, relative to the short side
 

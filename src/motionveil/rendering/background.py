@@ -13,10 +13,10 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
+from ..inpainting import inpainted, inpainted_along_edges
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, union
 from .camera import View, largest_shift, rescaled
 from .cover import cells_of, close_slivers, cover_landmarks
-from .inpainting import inpainted, inpainted_along_edges
 from .mosaic import Mosaic, transformed
 
 _ALL = range(1, FRINGE + 1)

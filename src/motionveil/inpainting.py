@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from .. import imaging
-from .._core.types import Float32Array, Mask
+from . import imaging
+from ._core.types import Float32Array, Mask
 
 _REACH = 40.0  # distance in pixels at which a straight edge counts as much as the smooth fill
 _DEEPEST = 24  # depth in pixels to which edges are followed; figures hide most of what lies deeper
