@@ -62,3 +62,22 @@ def test_one_confirmation_holds_for_the_whole_track() -> None:
 )
 def test_other_evidence_needs_no_look(person: Detection) -> None:
     assert outcome(person, [0.0])[:2] == (True, 0)
+
+
+@pytest.mark.parametrize(
+    ("shape", "every", "has_figure"),
+    [
+        (BOTTLE, 1, True),
+        (BOTTLE, 3, False),
+        (replace(BOTTLE, score=0.7), 5, True),
+        (replace(BOTTLE, keypoints=standing().keypoints), 3, True),
+    ],
+    ids=["always", "now and then", "certain", "with joints"],
+)
+def test_what_is_uncertain_and_mostly_missed_is_only_covered(shape: Detection, every: int, has_figure: bool) -> None:
+    seen = (replace(each, detections=()) if each.index % every else each for each in keyframes_of([shape] * 61))
+    keyframes = [*summarise(seen, summaries := dict[int, Summary](), Tuning())]
+    summaries = resolve(summaries, Tuning())
+    found = [numbered(each, summaries, Tuning()).detections[0] for each in carried(keyframes, summaries, Tuning())]
+    assert {is_drawn(each) for each in found} == {has_figure}
+    assert all(each.number and each.within(BOTTLE.box).all() for each in found)

@@ -28,11 +28,13 @@ from ..scene.scene import (
     intersection,
     joined_spans,
 )
+from .plausibility import has_face
 from .tracking import are_at_one_depth, hides, length_of, similarity
-from .tuning import INSTANT, Tuning
+from .tuning import CERTAIN, INSTANT, Tuning
 
 _HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _RELIT = 0.6  # least similarity of somebody to themselves in another light
+_SUPPORT = 0.25  # of a track that is never certain, per second, below which it gets no figure
 Run = tuple[Sighting, Sighting]  # the first and the last of consecutive keyframes in which a track is detected
 
 
@@ -47,6 +49,7 @@ class Summary:
     last_index: int = -1
     quality: float = 0.0  # of the best sighting
     score: float = 0.0  # the highest
+    support: float = 0.0  # the seconds for which it is seen, weighted by its score unless it has joints or a face
     histogram: Float32Array | None = None  # the sum of those of its detections
     first_colours: Float32Array | None = None  # those of its first detection
     last_colours: Float32Array | None = None
@@ -77,6 +80,11 @@ class Summary:
 
     def is_convincing(self, tuning: Tuning) -> bool:
         return self.score >= tuning.convincing
+
+    def is_doubtful(self, tuning: Tuning) -> bool:
+        """Whether it only just convinces, or does so now and then. In time, any hedge gets one high score."""
+        is_sporadic = self.score < CERTAIN and self.support < _SUPPORT * (self.end - self.start)
+        return is_sporadic or self.score <= tuning.convincing
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
         """A piece of somebody gets no figure, nor does what splits off for instants, or briefly without landmarks."""
@@ -109,6 +117,8 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             continues = before is not None and summary.last_index == before.index
             summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
+            seconds = keyframe.time - before.time if before else tuning.keyframe_seconds
+            summary.support += seconds * (1.0 if each.has_joints or has_face(each) else each.score)
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += (handedness := _handedness(each))
@@ -167,6 +177,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.weighted_handedness += piece.weighted_handedness
         track.doubted = min(track.doubted, piece.doubted)
         track.belonging += piece.belonging
+        track.support += piece.support
         track.has_landmarks |= piece.has_landmarks
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))
@@ -279,7 +290,7 @@ def _fills_gap(piece: Detection, time: float, track: Summary, tuning: Tuning) ->
 def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tuning) -> Keyframe:
     """Give people their numbers, and mark those who look more like somebody else who is there.
 
-    Those who only just convince get no figure, see `Confirmation`.
+    Those who are doubtful get no figure, see also `Confirmation`.
     """
     present = [summaries[each.track] for each in keyframe.detections]
     usual = [each.colours for each in present if each.number]
@@ -287,7 +298,7 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        is_glimpse = each.is_glimpse or (summary.number > 0 and summary.score <= tuning.convincing)
+        is_glimpse = each.is_glimpse or (summary.number > 0 and summary.is_doubtful(tuning))
         each = replace(each, is_hand=max(summary.handedness, summary.weighted_handedness) > 0, is_glimpse=is_glimpse)
         detections.append(replace(each, number=summary.number, is_recognised=each.is_recognised and is_recognised))
     return replace(keyframe, detections=tuple(detections))
