@@ -2,7 +2,7 @@
 
 from itertools import count
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import pytest
@@ -11,15 +11,16 @@ from scripts.fidelity import degraded_frame, frames_at, references_of
 from motionveil import imaging
 from motionveil._core.types import Float32Array, UInt8Array
 from motionveil.analysis.analyser import Analyser
+from motionveil.analysis.correction import PersonFollower
 from motionveil.analysis.fences import without_fence
 from motionveil.analysis.keyframes import frames_of
 from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.tuning import Tuning
 from motionveil.networks.fences import FenceSegmenter
-from motionveil.scene.scene import Detection, grid_of, union
+from motionveil.scene.scene import Box, Detection, Keyframe, grid_of, slices, union
 
 from ..conftest import clips_of
-from .world import RED, MaskFinder, analyser_of, covered, film, pixels_of, scene_of
+from .world import BOTTOM, RED, SIZE, THING, TOP, WIDTH, MaskFinder, analyser_of, covered, film, pixels_of, scene_of
 
 
 def black_pixels(frame: Any) -> Float32Array:
@@ -70,15 +71,43 @@ def test_paint_that_comes_and_goes_is_no_cut() -> None:
     assert [each.flow is None for each in frames] == [True, *[False] * 5]
 
 
-def test_somebody_who_is_taken_for_a_fence_is_covered() -> None:
-    class Mistaken(MaskFinder):
-        def fences(self, frame: Any) -> Float32Array:
-            return is_red(frame).astype(np.float32)
+class Mistaken(MaskFinder):
+    """Takes people for fences."""
 
-    frames = film(10, (RED, lambda t: 100))
+    def fences(self, frame: Any) -> Float32Array:
+        return is_red(frame).astype(np.float32)
+
+
+@pytest.mark.parametrize("present", [range(21), range(4, 16), range(7, 8)], ids=["always", "briefly", "for a frame"])
+def test_somebody_who_is_taken_for_a_fence_is_covered(present: range) -> None:
+    frames = film(21, (RED, lambda t: 100 + 2 * t if t in present else None))
     finder = Mistaken(is_red)
-    assert not finder.find(np.asarray(without_fence(frames[0], finder.fences)))[0]
+    assert not finder.find(np.asarray(without_fence(frames[7], finder.fences)))[0]
     assert covered(frames, scene_of(frames, finder))[pixels_of(frames, RED)].all()
+
+
+def test_somebody_who_is_taken_for_a_fence_can_be_followed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("motionveil.analysis.correction.with_landmarks", lambda found, finder: found)
+    frame, networks = film(1, (RED, lambda t: 100))[0], cast(Any, (Mistaken(is_red), None))
+    keyframe = Keyframe(0, (0.0,), None, np.zeros(SIZE, bool))
+    expected = Detection(94, TOP, np.ones((BOTTOM - TOP, WIDTH), np.uint8), 1.0)
+    found = PersonFollower(networks[0], networks[1], lambda time: frame)(expected, keyframe, 1.0)
+    assert found is not None
+    assert found.left == 100
+
+
+@pytest.mark.parametrize(("has_edge", "is_held"), [(False, False), (True, True)])
+def test_a_wire_is_not_the_edge_of_a_held_thing(has_edge: bool, is_held: bool) -> None:
+    class Guessing(BehindBars):
+        def held(self, frame: UInt8Array, window: Box, patches: int) -> Float32Array:
+            return np.where(is_thing[slices(window)], np.float32(5), np.float32(-5))
+
+    frames, is_thing = film(20, (RED, lambda t: 100)), np.zeros(SIZE, bool)
+    is_thing[60:76, 110:126] = True
+    frames[:, 55:81, 105:131] = RED
+    frames[:, is_thing] = THING if has_edge else RED
+    scene = scene_of(barred(frames), Guessing(is_red))
+    assert any(each.held is not None and each.held.any() for each in scene.keyframes()) == is_held
 
 
 def test_text_is_looked_for_in_the_original() -> None:

@@ -238,7 +238,8 @@ class Analyser:
         places = places_of(new, most + 1)
         if len(places) > most or new.mean() >= self.tuning.unexplained_share:
             places = [whole(new.shape), *places[:most]]
-        return self.people.glance(frame.bright, places, new)
+        images = [frame.bright, frame.unpainted] if frame.has_fence else [frame.bright]
+        return any(self.people.glance(each, places, new) for each in images)
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""
@@ -265,10 +266,11 @@ class Analyser:
             for source in self.sources  # the audit relies on them, so they do not share the errors of `without_fence`
             for box in on_grid(source(frame.exposure.corrected(frame.image), frame.index, is_thorough), image)
         ]
-        people, opinion = self.people.find(image, [*(box for box, _ in boxes), *places], opinion)
-        # A trace of colour can be all that sets somebody off from a bed, and a thin limb can pass for a bar.
-        if is_thorough and (frame.exposure.saturation < 1 or frame.clear is not frame.image):
-            more, second = self.people.find(frame.exposure.brightened(frame.image))
+        places, former = [*(box for box, _ in boxes), *places], opinion
+        people, opinion = self.people.find(image, places, former)
+        # A thin limb can pass for a bar, and a trace of colour can be all that sets somebody off from a bed.
+        if frame.has_fence or (is_thorough and frame.exposure.saturation < 1):
+            more, second = self.people.find(frame.unpainted, () if is_thorough else places, former)
             people, opinion = merged(people, more), opinion.with_people_of(second)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:

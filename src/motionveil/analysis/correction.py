@@ -85,11 +85,12 @@ class PersonFollower:
         return found or (expected.as_fringe() if changed > 0.5 else expected)
 
     def _best(self, frame: UInt8Array, expected: Detection, place: Box, least: float) -> Detection | None:
-        frame = Exposure.of(frame).corrected(without_fence(frame, self.finder.fences))
-        found = max(self.finder.find(frame, [place])[0], key=lambda each: _mask_iou(each, expected), default=None)
-        if found is None or _mask_iou(found, expected) <= least:
-            return None
-        return with_head(with_landmarks([found], Finder.of(frame, self.landmarks))[0])
+        clear = without_fence(frame, self.finder.fences)
+        for image in map(Exposure.of(frame).corrected, [frame] if clear is frame else [clear, frame]):
+            found = max(self.finder.find(image, [place])[0], key=lambda each: _mask_iou(each, expected), default=None)
+            if found is not None and _mask_iou(found, expected) > least:
+                return with_head(with_landmarks([found], Finder.of(image, self.landmarks))[0])
+        return None
 
 
 def _mask_iou(one: Detection, other: Detection) -> float:

@@ -212,7 +212,7 @@ def _looked_at(expected: _Seen, is_alike: Mask | None, look: Look) -> _Seen | No
     found = [_Seen(*each, frame, context) for each in _things(logits, window)]
     found = [each for each in found if each.thing.score >= _AGAIN and shared_cells(each.thing, place)]
     best = max(found, key=lambda each: shared_cells(each.thing, place), default=None)
-    return best if best and _contrast(best.thing, frame.picture) >= _EDGE else None
+    return best if best and _contrast(best.thing, frame.clear_picture) >= _EDGE else None
 
 
 def _contrast(thing: Detection, picture: UInt8Array) -> float:

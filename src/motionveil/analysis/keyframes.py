@@ -70,6 +70,20 @@ class Frame:
         return without_fence(self.image, self.fences) if self.fences else self.image
 
     @property
+    def has_fence(self) -> bool:
+        return self.clear is not self.image
+
+    @property
+    def clear_picture(self) -> UInt8Array:
+        """Like `picture`, without a fence."""
+        return _picture(self.exposure.brightened(self.clear), self.grid) if self.has_fence else self.picture
+
+    @property
+    def unpainted(self) -> UInt8Array:
+        """The brightened image with its fence and its colours."""
+        return self.exposure.brightened(self.image)
+
+    @property
     def bright(self) -> UInt8Array:
         """The image in which people are looked for."""
         return self.exposure.corrected(self.clear)
