@@ -80,4 +80,4 @@ def test_what_is_uncertain_and_mostly_missed_is_only_covered(shape: Detection, e
     summaries = resolve(summaries, Tuning())
     found = [numbered(each, summaries, Tuning()).detections[0] for each in carried(keyframes, summaries, Tuning())]
     assert {is_drawn(each) for each in found} == {has_figure}
-    assert all(each.number and each.within(BOTTLE.box).all() for each in found)
+    assert all(each.number and each.without_guesses().silhouette_in(BOTTLE.box).all() for each in found)

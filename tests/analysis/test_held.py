@@ -199,6 +199,14 @@ def test_a_thing_that_flashes_shows_only_in_a_preview(is_preview: bool, monkeypa
     assert np.concatenate([*selection.stream(clips_of(frames))])[ball].all() != is_preview
 
 
+@pytest.mark.parametrize("is_glimpse", [False, True])
+def test_a_thing_uncovers_no_body_that_is_only_assumed(is_glimpse: bool) -> None:
+    body = Detection(40, 0, np.full((100, 70), TORSO, np.uint8), 0.6, number=1, is_assumed=True, is_glimpse=is_glimpse)
+    held = np.zeros((120, 240), bool)
+    held[60:90, 60:90] = True
+    assert protected([Subject([body], [1.0])], held, 2.4, is_given=False)[held].all()
+
+
 def test_a_thing_uncovers_nobody_whom_another_source_found() -> None:
     held, person = np.ones((20, 20), bool), Detection(0, 0, np.full((20, 8), TORSO, np.uint8), 0.9)
     frames = SceneFrame(0, (20, 20), None, [], held), SceneFrame(0, (20, 20), None, [Subject([person], [1.0])])

@@ -41,13 +41,8 @@ def without_enclosed(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
         enclosed |= {key for key in now.shares if _is_fleeting(key, now, near)}
         moment = [each.overlaps for each in near if abs(each.time - now.time) <= INSTANT]
         enclosed |= {key for key in now.overlaps if np.mean([each[key] for each in moment if key in each]) > _DOUBLE}
-        people = (_as_glimpse(each) if each.track in enclosed else each for each in now.keyframe.detections)
+        people = (each.as_glimpse() if each.track in enclosed else each for each in now.keyframe.detections)
         yield replace(now.keyframe, detections=tuple(people))
-
-
-def _as_glimpse(shape: Detection) -> Detection:
-    """An assumed glimpse would lose the margin around its head. But a guessed place must never be kept visible."""
-    return replace(shape, is_glimpse=True, is_assumed=False, is_recognised=shape.is_recognised and not shape.is_assumed)
 
 
 def _is_fleeting(key: int, now: _Measured, near: Sequence[_Measured]) -> bool:

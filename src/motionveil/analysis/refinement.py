@@ -298,8 +298,8 @@ def numbered(keyframe: Keyframe, summaries: Mapping[int, Summary], tuning: Tunin
     for each, summary in zip(keyframe.detections, present, strict=True):
         best = max((similarity(each.colours, colours) for colours in usual), default=0.0)
         is_recognised = similarity(each.colours, summary.colours) >= best - tuning.other_colours
-        is_glimpse = each.is_glimpse or (summary.number > 0 and summary.is_doubtful(tuning))
-        each = replace(each, is_hand=max(summary.handedness, summary.weighted_handedness) > 0, is_glimpse=is_glimpse)
+        each = each.as_glimpse() if summary.number and summary.is_doubtful(tuning) else each
+        each = replace(each, is_hand=max(summary.handedness, summary.weighted_handedness) > 0)
         detections.append(replace(each, number=summary.number, is_recognised=each.is_recognised and is_recognised))
     return replace(keyframe, detections=tuple(detections))
 

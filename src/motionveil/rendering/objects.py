@@ -141,4 +141,4 @@ def _beside_held(view: Detection, body: Mask, held: Mask, hosts: Sequence[Detect
     is_cut_off = view.is_hand or own[:2].any() or own[:, :2].any() or own[:, -2:].any()
     if 4 * (own & held).sum() >= own.sum() or (view.head is None and not is_cut_off):
         return cells_of([view], grid, _ALL, margin)
-    return heads | body if view.head is None else heads
+    return heads | own if view.head is None else heads

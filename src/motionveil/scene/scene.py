@@ -132,6 +132,13 @@ class Detection:
         """A copy that is covered, but not drawn."""
         return replace(self, cells=(self.cells > 0) * np.uint8(FRINGE))
 
+    def as_glimpse(self) -> Detection:
+        """A copy with the same cover, and no figure. A guessed place is no longer one, but is never kept visible."""
+        if self.is_glimpse:
+            return self
+        is_recognised = self.is_recognised and not self.is_assumed
+        return replace(self, is_glimpse=True, is_assumed=False, is_recognised=is_recognised)
+
     def without_guesses(self) -> Detection:
         """Itself, or a copy without a silhouette if it is only assumed, and may well be gone."""
         return replace(self.as_fringe(), is_glimpse=False) if self.is_assumed and self.is_glimpse else self
