@@ -1,7 +1,9 @@
-"""Draws chain-link fences, nets, bars and rails onto crops of photographs."""
+"""Draws chain-link fences, nets, bars and rails onto crops of photographs, and captions and seams that are none."""
 
 from __future__ import annotations
 
+from itertools import pairwise, product
+from string import ascii_letters, ascii_lowercase, digits
 from typing import NamedTuple
 
 import cv2
@@ -11,7 +13,7 @@ from ..dinov2.views import coarse, degraded, streaked
 from ..encoder.data import Photo, is_person
 
 SIZE = 224  # of a crop, in pixels
-_BARE = 0.35  # share of crops without a fence
+_BARE, _SPLIT, _CAPTIONED = 0.3, 0.08, 0.25  # shares of crops without a fence, of split screens, and with text
 
 
 class Wires(NamedTuple):
@@ -31,13 +33,18 @@ class Crop(NamedTuple):
 
 def fenced_crop(photo: Photo, random: np.random.Generator) -> Crop:
     """A random crop of a photograph, usually with a fence."""
-    image, people = _crop(photo, random)
-    layer = _fence(image.mean((0, 1)), random) if random.random() > _BARE else np.zeros((SIZE, SIZE, 4), np.float32)
+    is_split = random.random() < _SPLIT
+    image, people = (_split_screen if is_split else _crop)(photo, random)
+    is_bare = is_split or random.random() < _BARE
+    layer = np.zeros((SIZE, SIZE, 4), np.float32) if is_bare else _fence(image.mean((0, 1)), random)
     if random.random() < 0.2:  # whoever stands in front of a fence must not be painted over
         layer *= 1 - cv2.blur(people.astype(np.float32), (2, 2))[..., None]
     image = (image * (1 - layer[..., 3:]) + layer[..., :3]) * random.choice([1, _log_uniform(0.25, 1.4, random)])
-    image = coarse(image.clip(0, 255).astype(np.uint8), max(1.0, random.uniform(-1, 1.8)))
-    return Crop(degraded(image, random), (3 * layer[..., 3] - 0.2).clip(0, 1), people.copy())
+    image, fence = image.clip(0, 255).astype(np.uint8), (3 * layer[..., 3] - 0.2).clip(0, 1)
+    for _ in range(random.integers(1, 6) if is_split or random.random() < _CAPTIONED else 0):
+        colour, opacity = _caption(random)
+        image, fence = (image + opacity[..., None] * (colour - image)).astype(np.uint8), fence * (1 - opacity)
+    return Crop(degraded(coarse(image, max(1.0, random.uniform(-1, 1.8))), random), fence, people.copy())
 
 
 def _crop(photo: Photo, random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
@@ -50,6 +57,34 @@ def _crop(photo: Photo, random: np.random.Generator) -> tuple[np.ndarray, np.nda
     image = cv2.GaussianBlur(image, (0, 0), random.uniform(0.5, 2.5)) if random.random() < 0.1 else image
     labels, flip = cv2.resize(photo.labels[window], size, interpolation=cv2.INTER_NEAREST), random.choice([-1, 1])
     return image[:, ::flip].astype(np.float32), is_person(labels)[:, ::flip]
+
+
+def _split_screen(photo: Photo, random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
+    """Like `_crop`, with the tiles of a video call or a wall of cameras, some of them blank."""
+    image, people = np.full((SIZE, SIZE, 3), random.uniform(0, 50), np.float32), np.zeros((SIZE, SIZE), bool)
+    steps, gap = random.integers(55, 200, 2), max(0, random.integers(-4, 5))
+    rows, columns = (sorted({0, *range(random.integers(step), SIZE, step), SIZE}) for step in steps)
+    for (top, bottom), (left, right) in product(pairwise(rows), pairwise(columns)):
+        if random.random() < 0.8:
+            window, (tile, mask) = np.s_[top + gap : bottom, left + gap : right], _crop(photo, random)
+            image[window], people[window] = tile[window] * random.uniform(0.7, 1.2, 3), mask[window]
+    return image, people
+
+
+def _caption(random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
+    """Colours (n, n, 3) from 0 to 255 and opacity (n, n) from 0 to 1 of a line of text, often on a band."""
+    alphabet = random.choice([ascii_lowercase, ascii_letters, ascii_letters.upper(), digits + "::--"]) + "    "
+    text, font = "".join(random.choice([*alphabet], random.integers(3, 30))), int(random.choice([0, 2, 3]))
+    scale, (left, bottom) = _log_uniform(0.25, 1.3, random), random.integers((-30, 5), (SIZE - 30, SIZE)).tolist()
+    letters, band = np.zeros((2, SIZE, SIZE), np.uint8)
+    cv2.putText(letters, text, (left, bottom), font, scale, 255, 1 + int(2 * scale * random.random()), cv2.LINE_AA)
+    if random.random() < 0.55:
+        x, y, width, height = cv2.boundingRect(letters)
+        cv2.rectangle(band, (x - 2, y - 2), (x + width + 2, y + height + 2), int(random.integers(130, 256)), -1)
+    ink = random.choice([[255] * 3, [0] * 3, random.uniform(0, 255, 3)], p=[0.6, 0.2, 0.2])
+    share, opacity = letters / np.float32(255), np.maximum(letters, band) / np.float32(255)
+    paper = np.where(band > 0, 1 - share, 0)[..., None]
+    return ink + paper * (255 * (ink.mean() < 128) - ink), opacity
 
 
 def _fence(light: np.ndarray, random: np.random.Generator) -> np.ndarray:

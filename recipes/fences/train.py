@@ -31,7 +31,7 @@ class Crops(torch.utils.data.Dataset[Crop]):
 
     def __getitem__(self, seed: int) -> Crop:
         random = np.random.default_rng(seed)
-        return fenced_crop(self.photos[random.integers(len(self.photos))], random)
+        return fenced_crop(self.photos[int(random.integers(len(self.photos)))], random)
 
 
 def train(network: FenceNetwork, photos: Sequence[Photo], steps: int) -> Iterator[float]:

@@ -4,9 +4,10 @@ from itertools import count
 from pathlib import Path
 from typing import Any, cast
 
+import cv2
 import numpy as np
 import pytest
-from scripts.fidelity import degraded_frame, frames_at, references_of
+from scripts.fidelity import clips_in, degraded_frame, frames_at, references_of
 
 from motionveil import imaging
 from motionveil._core.types import Float32Array, UInt8Array
@@ -139,6 +140,17 @@ def test_the_network_restores_a_photograph(kind: str, rng: np.random.Generator) 
     )
     assert after < before / 3
     assert without_fence(photo, segmenter) is photo
+
+
+@pytest.mark.data
+def test_a_wall_of_cameras_with_captions_is_no_fence(data_dir: Path, rng: np.random.Generator) -> None:
+    tiles = np.array([imaging.resize_image(frames_at(clip, [0])[0], (90, 160)) for clip in clips_in(data_dir)])
+    tiles[:, 76:, :90], segmenter = 20, FenceSegmenter()
+    for tile in tiles:
+        cv2.putText(tile, "Bill Williams", (3, 87), cv2.FONT_HERSHEY_SIMPLEX, 0.42, (255, 255, 255), 1, cv2.LINE_AA)
+    for _ in range(20):
+        wall = np.vstack([np.hstack(row) for row in np.split(rng.permutation(tiles)[:9], 3)])
+        assert without_fence(wall, segmenter) is wall
 
 
 @pytest.mark.data

@@ -14,7 +14,7 @@ from ..inpainting import inpainted
 FenceFinder = Callable[[Picture], Float32Array]
 """See `FenceSegmenter`."""
 
-_SURE, _LEAST = 0.8, 0.015  # a frame has a fence if this probability is reached in this share of it
+_SURE, _LEAST = 0.9, 0.015  # a frame has a fence if this probability is reached in this share of it
 _FAINT, _SOLID = 0.05, 0.25  # probabilities from which a pixel is painted over in part, and altogether
 
 
