@@ -18,7 +18,8 @@ from motionveil.analysis.keyframes import frames_of
 from motionveil.analysis.people import PeopleFinder
 from motionveil.analysis.tuning import Tuning
 from motionveil.networks.fences import FenceSegmenter
-from motionveil.scene.scene import Box, Detection, Keyframe, grid_of, slices, union
+from motionveil.rendering.cover import cells_of
+from motionveil.scene.scene import HEAD, Box, Detection, Keyframe, grid_of, slices, union
 
 from ..conftest import clips_of
 from .world import BOTTOM, RED, SIZE, THING, TOP, WIDTH, MaskFinder, analyser_of, covered, film, pixels_of, scene_of
@@ -85,6 +86,25 @@ def test_somebody_who_is_taken_for_a_fence_is_covered(present: range) -> None:
     finder = Mistaken(is_red)
     assert not finder.find(np.asarray(without_fence(frames[7], finder.fences)))[0]
     assert covered(frames, scene_of(frames, finder))[pixels_of(frames, RED)].all()
+
+
+def test_somebody_who_is_taken_for_a_fence_and_only_found_in_grey_is_covered() -> None:
+    class MistakenInGrey(MaskFinder):
+        def fences(self, frame: Any) -> Float32Array:
+            return np.asarray(np.asarray(frame).max(2) < 40, np.float32)
+
+    frames, is_person = film(21), pixels_of(film(21, (RED, lambda t: 100 + 2 * t)), RED)
+    frames[is_person] = 20
+    frames = (frames * (1, 0.6, 0.1)).astype(np.uint8)
+    finder = MistakenInGrey(lambda frame: (frame.max(2) < 60) & (np.ptp(frame, axis=2).mean() < 10))
+    assert covered(frames, scene_of(frames, finder))[is_person].all()
+
+
+def test_a_head_that_is_taken_for_a_fence_is_still_a_head() -> None:
+    frame, finder = film(1, (RED, lambda t: 100))[0], BehindBars(lambda frame: is_red(frame) | (frame.max(2) == 0))
+    frame[TOP : TOP + 15, 100 : 100 + WIDTH], frame[-10:], finder.has_heads = 0, 0, False
+    head = cells_of(analyser_of(finder).detect(frame), SIZE, HEAD)
+    assert head[TOP : TOP + 15, 100 : 100 + WIDTH].all()
 
 
 def test_somebody_who_is_taken_for_a_fence_can_be_followed(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -66,6 +66,14 @@ def test_a_strip_of_a_head_at_the_edge_is_hidden_as_a_head_and_gets_no_figure() 
         assert cells_of([sliver], GRID, HEAD)[slices(EDGE)].all()
 
 
+def test_a_sliver_that_is_taken_for_a_fence_is_found() -> None:
+    image = np.zeros((*GRID, 3), np.uint8)
+    image[:100, :8] = 255, 255, 0
+    frame = Frame.alone(image, 0, lambda each: np.asarray(np.asarray(each)[..., 0] > 0, np.float32))
+    assert not frame.bright.any()
+    assert Slivers(classifier, Tuning())(keyframe(0), frame).detections
+
+
 @pytest.mark.parametrize(
     ("box", "colour"),
     [(DOOR, (255, 255, 0)), ((0, 40, 60, 120), (255, 255, 0)), (EDGE, (255, 150, 0)), (EDGE, (100, 255, 0))],

@@ -15,7 +15,7 @@ from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, UInt8Array
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
-from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, whole
+from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, united, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
@@ -238,8 +238,7 @@ class Analyser:
         places = places_of(new, most + 1)
         if len(places) > most or new.mean() >= self.tuning.unexplained_share:
             places = [whole(new.shape), *places[:most]]
-        images = [frame.bright, frame.unpainted] if frame.has_fence else [frame.bright]
-        return any(self.people.glance(each, places, new) for each in images)
+        return any(self.people.glance(each, places, new) for each in frame.versions)
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
         """Who and what is in a single frame (H, W, 3) uint8 RGB."""
@@ -260,7 +259,7 @@ class Analyser:
     ) -> tuple[list[Detection], Opinion | None]:
         if self.people is None:
             return [], None
-        image, grid, is_thorough = frame.bright, frame.grid, opinion is None
+        (image, *unpainted), grid, is_thorough = frame.versions, frame.grid, opinion is None
         boxes = [
             box
             for source in self.sources  # the audit relies on them, so they do not share the errors of `without_fence`
@@ -268,9 +267,11 @@ class Analyser:
         ]
         places, former = [*(box for box, _ in boxes), *places], opinion
         people, opinion = self.people.find(image, places, former)
-        # A thin limb can pass for a bar, and a trace of colour can be all that sets somebody off from a bed.
-        if frame.has_fence or (is_thorough and frame.exposure.saturation < 1):
-            more, second = self.people.find(frame.unpainted, () if is_thorough else places, former)
+        if unpainted:  # parts that were painted over keep their labels, as they may be all that is to be hidden
+            more, second = self.people.find(unpainted[0], () if is_thorough else places, former)
+            people, opinion = merged(people, more, united), opinion.with_people_of(second)
+        if is_thorough and frame.exposure.saturation < 1:  # a trace of colour can set somebody off from a bed
+            more, second = self.people.find(frame.exposure.brightened(frame.image))
             people, opinion = merged(people, more), opinion.with_people_of(second)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)
         if self.landmarks is not None:

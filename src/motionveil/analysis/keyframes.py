@@ -79,18 +79,18 @@ class Frame:
         return _picture(self.exposure.brightened(self.clear), self.grid) if self.has_fence else self.picture
 
     @property
-    def unpainted(self) -> UInt8Array:
-        """The brightened image with its fence and its colours."""
-        return self.exposure.brightened(self.image)
-
-    @property
     def bright(self) -> UInt8Array:
         """The image in which people are looked for."""
         return self.exposure.corrected(self.clear)
 
     @property
+    def versions(self) -> list[UInt8Array]:
+        """`bright`, and if that is painted, the same with its fence: a thin limb can pass for a bar."""
+        return [self.bright, self.exposure.corrected(self.image)] if self.has_fence else [self.bright]
+
+    @property
     def coloured(self) -> UInt8Array | None:
-        """The same with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
+        """`bright` with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
         return self.exposure.brightened(self.clear) if self.exposure.saturation < 1 else None
 
 

@@ -494,7 +494,11 @@ def _is_taken(box: Box, found: Sequence[Detection]) -> bool:
     return bool(found) and float(np.any([each.within(box) for each in found], 0).mean()) > 0.45
 
 
-def merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Detection]:
+def merged(
+    found: Sequence[Detection],
+    others: Iterable[Detection],
+    extended: Callable[[Detection, Detection], Detection] = _extended,
+) -> list[Detection]:
     """Add the detections of another look. One that shares half its cells with an earlier one is the same person."""
     people = list(found)
     for other in others:
@@ -507,7 +511,7 @@ def merged(found: Sequence[Detection], others: Iterable[Detection]) -> list[Dete
             for number, each in enumerate(people if people[index].score < CERTAIN else ()):
                 if number != index and shared_cells(each, other):
                     other, people[number] = _giving_way(other, each)
-            people[index] = _extended(people[index], other)
+            people[index] = extended(people[index], other)
     return people
 
 

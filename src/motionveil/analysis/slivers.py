@@ -47,7 +47,7 @@ class Slivers:
         self._recent = recent + [(keyframe.time, each) for each in people if each.score >= self._tuning.convincing]
         if not (begins or keyframe.time >= self._due or (places & keyframe.changed).sum() > _LEAST * patch**2):
             return keyframe
-        found = [*self._found(frame.bright, free, places, patch)]
+        found = [each for image in frame.versions for each in self._found(image, free, places, patch)]
         self._recent += [(keyframe.time, each) for each in found]
         self._due = keyframe.time + (0 if found else self._tuning.thorough_seconds)
         return replace(keyframe, detections=(*keyframe.detections, *found))
