@@ -53,12 +53,12 @@ DEGRADATIONS: dict[str, Callable[[np.ndarray, np.ndarray, np.ndarray], np.ndarra
     "sodium": lambda frame, grey, noise: grey * (1.0, 0.6, 0.12) + noise,
     "blue": lambda frame, grey, noise: frame * (0.18, 0.25, 1.0) + noise,
     "green": lambda frame, grey, noise: (grey + 3 * noise) * (0.25, 1.0, 0.25),
-    "net": lambda frame, grey, noise: np.where(_lines(grey, 20, 0.1, 1) | _lines(grey, 20, 0.1, -1), 170, frame),
-    "bars": lambda frame, grey, noise: np.where(_lines(grey, 9, 0.18, 0), (215, 210, 200), frame),
+    "net": lambda frame, grey, noise: np.where(lines(grey, 20, 0.1, 1) | lines(grey, 20, 0.1, -1), 170, frame),
+    "bars": lambda frame, grey, noise: np.where(lines(grey, 9, 0.18, 0), (215, 210, 200), frame),
 }
 
 
-def _lines(image: np.ndarray, count: int, width: float, slant: int) -> np.ndarray:
+def lines(image: np.ndarray, count: int, width: float, slant: int) -> np.ndarray:
     """The mask (H, W, 1) of parallel lines, `count` of them along the short side. width: relative to their distance."""
     rows, columns = np.ogrid[: image.shape[0], : image.shape[1]]
     return np.asarray((columns + slant * rows) * count / min(image.shape[:2]) % 1 < width)[..., None]

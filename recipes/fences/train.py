@@ -54,7 +54,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, persons.json")
     parser.add_argument("--out", type=Path, required=True, help="the ONNX file, which is written as it goes")
-    parser.add_argument("--steps", type=int, default=14_000)
+    parser.add_argument("--steps", type=int, default=28_000)
     arguments = parser.parse_args()
     cv2.setNumThreads(1)
     torch.set_num_threads(1)  # the other core draws fences
