@@ -81,7 +81,7 @@ def _caption(random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
     if random.random() < 0.55:
         x, y, width, height = cv2.boundingRect(letters)
         cv2.rectangle(band, (x - 2, y - 2), (x + width + 2, y + height + 2), int(random.integers(130, 256)), -1)
-    ink = random.choice([[255] * 3, [0] * 3, random.uniform(0, 255, 3)], p=[0.6, 0.2, 0.2])
+    ink = random.choice(np.array([[255] * 3, [0] * 3, random.uniform(0, 255, 3)]), p=[0.6, 0.2, 0.2])
     share, opacity = letters / np.float32(255), np.maximum(letters, band) / np.float32(255)
     paper = np.where(band > 0, 1 - share, 0)[..., None]
     return ink + paper * (255 * (ink.mean() < 128) - ink), opacity

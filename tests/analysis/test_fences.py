@@ -169,7 +169,7 @@ def test_a_wall_of_cameras_with_captions_is_no_fence(data_dir: Path, rng: np.ran
     for tile in tiles:
         cv2.putText(tile, "Bill Williams", (3, 87), cv2.FONT_HERSHEY_SIMPLEX, 0.42, (255, 255, 255), 1, cv2.LINE_AA)
     for _ in range(20):
-        wall = np.vstack([np.hstack(row) for row in np.split(rng.permutation(tiles)[:9], 3)])
+        wall = np.vstack([np.hstack([*row]) for row in np.split(rng.permutation(tiles)[:9], 3)])
         assert without_fence(wall, segmenter) is wall
 
 
