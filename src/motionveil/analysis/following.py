@@ -27,9 +27,7 @@ def followed(person: Detection, start: float, end: float, keyframes: Sequence[Ke
     if person.head is None:
         return person
     head = Head(*person.head.tolist())
-    if (
-        shift := shift_between(person.head[:2] + head.radius * np.array(_ON_HEAD, np.float32), start, end, keyframes)
-    ) is None:
+    if (shift := shift_of_head(person.head, start, end, keyframes)) is None:
         return person
     moved = head._replace(x=head.x + float(shift[0]), y=head.y + float(shift[1]))
     if _is_astray(moved, head, person.track, min(keyframes, key=lambda each: abs(each.time - end))):
@@ -41,10 +39,17 @@ def followed(person: Detection, start: float, end: float, keyframes: Sequence[Ke
     return replace(person, head=np.array(moved, np.float32))
 
 
+def is_out_of_view(head: Head, grid: tuple[int, int]) -> bool:
+    """Whether the centre of a head is beyond the frame."""
+    return not (0 <= head.x < grid[1] and 0 <= head.y < grid[0])
+
+
 def _is_astray(moved: Head, head: Head, track: int, keyframe: Keyframe) -> bool:
     """Whether a head has left the cover of its track, or reached another head. Flow passes to whatever is in front."""
     for each in keyframe.detections:
         if each.track == track:
+            if each.head is not None and all(is_out_of_view(one, keyframe.grid) for one in (moved, Head(*each.head))):
+                return False  # there is no cover to leave
             new, old = (share_under(place, each, range(1, FRINGE + 1), keyframe.grid) for place in (moved, head))
             if new < _KEPT * old:
                 return True
@@ -53,6 +58,11 @@ def _is_astray(moved: Head, head: Head, track: int, keyframe: Keyframe) -> bool:
             if radius > _IN_FRONT * head.radius and np.hypot(x - moved.x, y - moved.y) < radius + head.radius:
                 return True
     return False
+
+
+def shift_of_head(head: Float32Array, start: float, end: float, keyframes: Sequence[Keyframe]) -> Float32Array | None:
+    """Like `shift_between`, for a head (10,)."""
+    return shift_between(head[:2] + head[2] * np.array(_ON_HEAD, np.float32), start, end, keyframes)
 
 
 def shift_between(points: Float32Array, start: float, end: float, keyframes: Sequence[Keyframe]) -> Float32Array | None:

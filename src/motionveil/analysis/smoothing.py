@@ -33,6 +33,7 @@ from .bodies import GROWTH
 from .doubles import without_double_hands
 from .embraces import with_wrapped_arms, without_borrowed_arms
 from .enclosure import without_enclosed
+from .exits import with_exits
 from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .hand_tracks import with_tracked_hands
@@ -84,7 +85,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
         windows = with_context(turned(plausible(keyframes), tuning, is_live=True), seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
     originals, keyframes = fork(keyframes)
-    keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
+    keyframes = starmap(_without_flashes, with_context(turned(with_exits(plausible(keyframes)), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     found, keyframes = fork(starmap(_without_dropouts, with_context(keyframes, INSTANT)))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
