@@ -15,7 +15,7 @@ import motionveil
 from motionveil.analysis.exits import with_exits
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
-from motionveil.scene.keypoints import SHOULDER
+from motionveil.scene.frames import Subject
 from motionveil.scene.scene import Detection, Keyframe
 
 from .test_following import swaying
@@ -37,38 +37,46 @@ def panned(meanwhile: Detection, places: Sequence[int] = PLACES) -> list[Keyfram
     return swaying([meanwhile if n in OUT else at(place) for n, place in enumerate(PLACES)], places, ())
 
 
-@pytest.mark.parametrize("is_squeezed", [True, False])
-def test_a_head_leaves_the_frame_and_returns(is_squeezed: bool) -> None:
-    meanwhile = at(-62, eyes=1) if is_squeezed else standing().shifted(-80, 25)
-    people = [each.detections[0] for each in smoothed(panned(meanwhile), Tuning())]
+def test_a_head_leaves_the_frame_and_returns() -> None:
+    people = [each.detections[0] for each in smoothed(panned(at(-62, eyes=1)), Tuning())]
     assert [np.array(each.head)[0] - 70 for each in people] == pytest.approx(PLACES, abs=3)
     for person in (people[each] for each in OUT):  # in case the flow is wrong
         assert np.array(person.former_head)[0] == pytest.approx(9, abs=1.5)
         assert person.within((0, 27, 19, 38)).all()
 
 
-def test_squeezed_joints_are_covered_and_give_way_to_those_that_flow_has_moved() -> None:
-    squeezed = at(-62, eyes=1)
-    person = [*smoothed(panned(squeezed), Tuning())][9].detections[0]
-    assert np.array(person.keypoints)[SHOULDER, 0] == pytest.approx(55 + PLACES[9], abs=3)
-    assert any(np.array_equal(each, np.array(squeezed.keypoints)) for each in person.poses)
+def exited(keyframes: Sequence[Keyframe], index: int = 9) -> Detection:
+    return [*with_exits(keyframes, keyframes)][index].detections[0]
+
+
+def test_only_the_head_moves() -> None:
+    person = exited(panned(squeezed := at(-62, eyes=1)))
+    assert np.array(person.head)[0] == pytest.approx(70 + PLACES[9])
+    assert person.keypoints is squeezed.keypoints
+    assert np.array_equal(person.within(squeezed.box), squeezed.cells)
 
 
 @pytest.mark.parametrize("meanwhile", [at(-62), replace(at(-62, eyes=1), turn=np.zeros(3, np.float32))])
-def test_flow_does_not_overrule_a_head_that_is_seen(meanwhile: Detection) -> None:
-    assert [*with_exits(panned(meanwhile))][9].detections == (meanwhile,)
+def test_flow_does_not_overrule_a_head_that_is_confirmed(meanwhile: Detection) -> None:
+    assert exited(panned(meanwhile)) is meanwhile
 
 
 def test_one_view_is_not_enough() -> None:
     keyframes = panned(meanwhile := at(-62, eyes=1))
-    assert [*with_exits(keyframes[:12])][9].detections == (meanwhile,)
+    assert exited(keyframes[:12]) is meanwhile
     keyframes[12] = replace(keyframes[12], flows=None)  # a cut
-    assert [*with_exits(keyframes)][9].detections == (meanwhile,)
+    assert exited(keyframes) is meanwhile
 
 
 def test_what_passes_in_front_of_a_head_does_not_carry_it_out() -> None:
     passing = [*PLACES[:8], *range(-100, -580, -40)]
-    assert [*with_exits(panned(meanwhile := at(-62, eyes=1), passing))][10].detections == (meanwhile,)
+    assert exited(panned(meanwhile := at(-62, eyes=1), passing), 10) is meanwhile
+
+
+def test_between_keyframes_each_path_from_a_head_or_a_former_one_is_covered() -> None:
+    views = [replace(at(place), former_head=at(former).head) for place, former in ((0, 10), (100, 40))]
+    copies = Subject(views, (0.5, 0.5)).with_former_head()
+    assert sorted(np.array(each.head())[0] - 70 for each in copies) == pytest.approx([20, 25, 55])
 
 
 @pytest.mark.data

@@ -1,6 +1,7 @@
 """A head that leaves the frame for a moment does not stick to its edge.
 
 The pose network squeezes it into the picture, and gaps are bridged within the picture. But flow follows it out.
+This is the last stage, so that no cover depends on it: flow may just as well follow a hand that waves.
 """
 
 from __future__ import annotations
@@ -14,72 +15,61 @@ import numpy as np
 
 from .._core.types import Float32Array
 from ..scene.context import with_context
-from ..scene.keypoints import Head
 from ..scene.scene import Detection, Keyframe
-from .following import is_out_of_view, shift_of_head
+from .following import shift_of_head
 from .people import is_cut_off
-from .plausibility import has_face, with_covered, with_former_head, without_joints
+from .plausibility import has_face, with_former_head
 
 _SECONDS = 1.5  # for which a head is followed
-_DRIFT = 3.0  # radii by which its paths from before and after may miss each other
-_VIEWS = 2  # that are tried on each side, as DINOv2 can take a neck at the edge for a head
+_VIEWS = 2  # that are tried on each side; the nearest may be a neck at the edge that DINOv2 took for a head
+_DRIFT = 3.0  # radii by which the paths from before and after may miss each other
+_ASTRAY = 0.5  # radii from that place, beyond which a head is moved there
 
 
-class _View(NamedTuple):
-    """A head (10,) that is seen some seconds from now, and the same where flow has it now."""
+class _Step(NamedTuple):
+    """A keyframe, and by track its heads (10,) that the face network or DINOv2 has confirmed."""
 
-    seconds: float
-    head: Float32Array
-    moved: Float32Array
-
-
-def with_exits(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
-    """Yield keyframes in which such heads are beyond the frame. Where they would have been stays covered."""
-    for keyframe, near in with_context(keyframes, _SECONDS):
-        yield replace(keyframe, detections=tuple(_with_exit(each, keyframe, near) for each in keyframe.detections))
+    time: float
+    keyframe: Keyframe
+    confirmed: dict[int, Float32Array]
 
 
-def _is_seen(person: Detection) -> bool:
-    """Whether the face network or DINOv2 bears a head out."""
-    return has_face(person) or (person.head is not None and person.turn is not None)
+def with_exits(keyframes: Iterable[Keyframe], originals: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Yield keyframes in which heads that have left the frame are beyond it. Their former places stay covered.
+
+    originals: the same keyframes before smoothing.
+    """
+    for now, near in with_context(map(_step, keyframes, originals), _SECONDS):
+        yield replace(now.keyframe, detections=tuple(_with_exit(each, now, near) for each in now.keyframe.detections))
 
 
-def _with_exit(person: Detection, keyframe: Keyframe, near: Sequence[Keyframe]) -> Detection:
-    grid, now = keyframe.grid, keyframe.time
-    if _is_seen(person) or person.former_head is not None or not (is_cut_off(person, grid) and person.silhouette.any()):
+def _step(keyframe: Keyframe, original: Keyframe) -> _Step:
+    found = (each for each in original.detections if each.head is not None)
+    tracks = {each.track for each in found if has_face(each) or each.turn is not None}
+    heads = {each.track: each.head for each in keyframe.detections if each.head is not None and each.track in tracks}
+    return _Step(keyframe.time, keyframe, heads)
+
+
+def _with_exit(person: Detection, now: _Step, near: Sequence[_Step]) -> Detection:
+    head, grid = person.head, now.keyframe.grid
+    if head is None or person.track in now.confirmed or person.former_head is not None or not is_cut_off(person, grid):
         return person
-    pairs = product(_views(person.track, now, near, -1), _views(person.track, now, near, 1))
-    if (pair := next((each for each in pairs if _agree(*each)), None)) is None:
-        return person
-    share = pair[0].seconds / (pair[0].seconds + pair[1].seconds)
-    head, straight = _between(pair[0].moved, pair[1].moved, share), _between(pair[0].head, pair[1].head, share)
-    is_there = person.head is not None and np.linalg.norm((person.head - head)[:2]) < head[2]
-    if is_there or not is_out_of_view(Head(*head), grid):
-        return person
-    # Flow may have followed a hand that waves in front of it.
-    person = with_former_head(person, straight if person.head is None else person.head, grid)
-    if person.has_joints and person.head is not None:  # they were squeezed in with the head
-        for pose in (person.keypoints, person.doubted):
-            person = with_covered(person, pose, None, grid)
-        person = without_joints(person)
-    return replace(person, head=head, turn=None)
+    # One view alone may be of somebody else, or be dragged off by what passes in front.
+    for (since, first), (until, second) in product(*(_places(person.track, now, near, side) for side in (-1, 1))):
+        if np.linalg.norm(first - second) < _DRIFT * head[2]:
+            place = first + since / (since + until) * (second - first)
+            if ((place >= 0) & (place < grid[::-1])).all() or np.linalg.norm(place - head[:2]) < _ASTRAY * head[2]:
+                break
+            return replace(with_former_head(person, head, grid), head=np.r_[place, head[2:]])
+    return person
 
 
-def _views(track: int, now: float, near: Sequence[Keyframe], side: int) -> Iterator[_View]:
-    """Yield the nearest views of a head in the same shot: before a time if side is -1, and after it if side is 1."""
-    own = ((each.time, person) for each in near[::side] for person in each.detections if person.track == track)
-    seen = ((time, np.array(person.head)) for time, person in own if side * (time - now) > 0 and _is_seen(person))
-    for time, head in islice(seen, _VIEWS):
-        if (shift := shift_of_head(head, time, now, near)) is not None:
-            yield _View(abs(time - now), head, np.r_[head[:2] + shift, head[2:]])
+def _places(track: int, now: _Step, near: Sequence[_Step], side: int) -> Iterator[tuple[float, Float32Array]]:
+    """Yield for the nearest views of a head in a shot their distance in seconds, and where flow has that head now.
 
-
-def _agree(one: _View, two: _View) -> bool:
-    """Whether flow takes two views to one place. One alone may be of somebody else, or be dragged off by them."""
-    return bool(np.linalg.norm((one.moved - two.moved)[:2]) < _DRIFT * min(one.head[2], two.head[2]))
-
-
-def _between(first: Float32Array, second: Float32Array, share: float) -> Float32Array:
-    """A head (10,) between two others, turned like the nearer one, and without an expression."""
-    turn = (first if share < 0.5 else second)[3:8]
-    return np.asarray(np.r_[(first + share * (second - first))[:3], turn, 1, 0], np.float32)
+    side: -1 for earlier views, and 1 for later ones.
+    """
+    views = (each for each in near[::side] if side * (each.time - now.time) > 0 and track in each.confirmed)
+    for time, _, heads in islice(views, _VIEWS):
+        if (shift := shift_of_head(heads[track], time, now.time, [each.keyframe for each in near])) is not None:
+            yield abs(time - now.time), heads[track][:2] + shift

@@ -39,17 +39,10 @@ def followed(person: Detection, start: float, end: float, keyframes: Sequence[Ke
     return replace(person, head=np.array(moved, np.float32))
 
 
-def is_out_of_view(head: Head, grid: tuple[int, int]) -> bool:
-    """Whether the centre of a head is beyond the frame."""
-    return not (0 <= head.x < grid[1] and 0 <= head.y < grid[0])
-
-
 def _is_astray(moved: Head, head: Head, track: int, keyframe: Keyframe) -> bool:
     """Whether a head has left the cover of its track, or reached another head. Flow passes to whatever is in front."""
     for each in keyframe.detections:
         if each.track == track:
-            if each.head is not None and all(is_out_of_view(one, keyframe.grid) for one in (moved, Head(*each.head))):
-                return False  # there is no cover to leave
             new, old = (share_under(place, each, range(1, FRINGE + 1), keyframe.grid) for place in (moved, head))
             if new < _KEPT * old:
                 return True

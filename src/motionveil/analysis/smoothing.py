@@ -85,7 +85,8 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
         windows = with_context(turned(plausible(keyframes), tuning, is_live=True), seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
     originals, keyframes = fork(keyframes)
-    keyframes = starmap(_without_flashes, with_context(turned(with_exits(plausible(keyframes)), tuning), _LOST_SECONDS))
+    views, keyframes = fork(keyframes)
+    keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     found, keyframes = fork(starmap(_without_dropouts, with_context(keyframes, INSTANT)))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
@@ -96,7 +97,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(without_spikes, with_context(map(with_wrapped_arms, keyframes), SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
-    return with_remains(with_poles(without_enclosed(keyframes)))
+    return with_exits(with_remains(with_poles(without_enclosed(keyframes))), views)
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

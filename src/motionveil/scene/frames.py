@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import pairwise
+from itertools import islice, pairwise, product
 
 import cv2
 import numpy as np
@@ -77,9 +77,10 @@ class Subject:
             yield self._undrawn_with([_nearest_pose(view, pose) for view in self.views])
 
     def with_former_head(self) -> Iterator[Subject]:
-        """Yield a copy that is not drawn with the head that was given up, if there is one."""
-        if any(view.former_head is not None for view in self.views):
-            pairs = ((view, view.head if view.former_head is None else view.former_head) for view in self.views)
+        """Yield copies that are not drawn, with a head that was given up in one view or in both."""
+        heads = ([view.head] if view.former_head is None else [view.head, view.former_head] for view in self.views)
+        for chosen in islice(product(*heads), 1, None):
+            pairs = zip(self.views, chosen, strict=True)
             yield replace(self, views=[replace(view, head=head, number=0) for view, head in pairs])
 
     def _undrawn_with(self, keypoints: Sequence[Float32Array | None]) -> Subject:
