@@ -30,6 +30,16 @@ def resize_image(image: Picture, size: tuple[int, ...]) -> UInt8Array:
     return image.resized(size) if isinstance(image, Planar) else resized(np.asarray(image), size)
 
 
+def square_size(size: tuple[int, ...], aspect: float) -> tuple[int, int]:
+    """The (height, width) at which pixels of this width / height become square. No side shrinks."""
+    return round(size[0] / min(aspect, 1)), round(size[1] * max(aspect, 1))
+
+
+def with_square_pixels(image: Picture, aspect: float) -> Picture:
+    """An image (H, W, 3) in the shape that players show, given the width / height of its pixels."""
+    return image if aspect == 1 else resize_image(image, square_size(image.shape, aspect))
+
+
 def resize_grey(frame: Picture, size: tuple[int, ...]) -> UInt8Array:
     """Resize (H, W, 3) RGB to luma in full range."""
     if isinstance(frame, Planar):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -137,10 +138,11 @@ def pixels_of(frames: UInt8Array, colour: tuple[int, int, int]) -> np.ndarray[An
     return np.asarray((np.abs(frames.astype(int) - colour) < 25).all(-1))
 
 
-def written(path: Path, frames: UInt8Array) -> Path:
-    """Write frames without loss to a .mkv file."""
+def written(path: Path, frames: UInt8Array, aspect: Fraction | None = None) -> Path:
+    """Write frames without loss to a .mkv file, or with pixels of another aspect ratio to a .mp4 file."""
     (clip,) = clips_of(frames)
     info = VideoInfo(frames.shape[2], frames.shape[1], 1 / clip.pts[1], len(frames), None, "ffv1", "bgr0")
-    with VideoWriter(path, info, encoding=Encoding(codec="ffv1")) as writer:
+    info = replace(info, sample_aspect_ratio=aspect or Fraction(1))
+    with VideoWriter(path, info, encoding=Encoding(codec="h264" if aspect else "ffv1")) as writer:
         writer.write(clip)
     return path

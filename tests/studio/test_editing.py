@@ -1,16 +1,20 @@
 """Corrections in the studio, through its HTTP interface."""
 
 import time
+from contextlib import nullcontext
 from dataclasses import dataclass
+from fractions import Fraction
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import cv2
 import numpy as np
 import pytest
 
 from motionveil import Scene, ViTEncoder
+from motionveil._core.types import VideoInfo
 from motionveil.networks.engine.openvino import OpenVINONetwork
 
 from ..analysis import world
@@ -139,3 +143,21 @@ def test_a_bad_upload_leaves_nothing(studio: Visitor) -> None:
     answer = studio.ask("/api/videos?name=notes.mp4", "POST", b"no video" * 99)
     assert (answer.status, answer.json["error"][:9]) == (422, "notes.mp4")
     assert not [each for each in studio.folder.iterdir() if each.is_dir()]
+
+
+@pytest.mark.parametrize("is_outdated", [False, True])
+def test_somebody_is_found_in_anamorphic_video(film: Path, start: Start, is_outdated: bool) -> None:
+    source = world.written(film.with_suffix(".mp4"), np.ascontiguousarray(read(film)[0][:10, :, ::2]), Fraction(2))
+    visitor = start().enter()
+    identifier = visitor.ask("/api/videos?name=a.mp4", "POST", source.read_bytes()).json["id"]
+    editor = Editor(visitor, f"/api/videos/{identifier}")
+    with mock.patch.object(VideoInfo, "stretch", 1.0) if is_outdated else nullcontext():
+        visitor.ask(f"{editor.path}/scene", "POST")
+        editor.act("delete", 2)
+    assert world.pixels_of(preview := editor.preview(0.2), world.BLUE).any()
+    assert preview.shape[:2] == world.SIZE
+    visitor.ask(f"{editor.path}/actions", "POST", {"kind": "person", "time": 0.2, "box": [210 / 240, 0.5] * 2})
+    while (state := visitor.ask(editor.path).json)["task"]:
+        time.sleep(0.02)
+    assert ("add it again" in str(state["error"])) == is_outdated
+    assert world.pixels_of(editor.preview(0.2), world.BLUE).any() == is_outdated

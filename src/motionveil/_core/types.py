@@ -209,3 +209,9 @@ class VideoInfo:
     """Set for video with more than 8 bits, high dynamic range or a wide gamut; frames are always 8-bit BT.709."""
     is_spherical: bool = False
     """True for 360° video in equirectangular projection, whose left and right edges meet."""
+
+    @property
+    def stretch(self) -> float:
+        """The `sample_aspect_ratio` to undo for networks; 1 if it is negligible, or beyond that of any camera."""
+        aspect = float(self.sample_aspect_ratio)
+        return aspect if 1.02 < max(aspect, 1 / aspect) <= 4 else 1.0

@@ -12,7 +12,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.concurrency import fork
-from .._core.types import Clip, Float32Array, Mask, UInt8Array
+from .._core.types import Clip, Float32Array, Mask, UInt8Array, VideoInfo
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, united, whole
@@ -83,6 +83,7 @@ class Analyser:
         things: Find everything else.
         every: The largest distance between keyframes, in frames.
         wraps: Whether the left and the right edge of the frames meet, as in 360° video.
+        stretch: The width / height of their pixels. Networks and rules need square ones, and the grid has square cells.
     """
 
     people: PeopleFinder | None
@@ -93,6 +94,11 @@ class Analyser:
     tuning: Tuning = field(default_factory=Tuning)
     every: int = 1_000
     wraps: bool = False
+    stretch: float = 1.0
+
+    def for_video(self, info: VideoInfo | None) -> Analyser:
+        """A copy for the geometry of a source, if that is known."""
+        return self if info is None else replace(self, wraps=info.is_spherical, stretch=info.stretch)
 
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
@@ -111,7 +117,11 @@ class Analyser:
             yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
 
     def _frames(self, clips: Iterable[Clip]) -> Iterator[Frame]:
-        return frames_of(clips, self.tuning, self.people.fences if self.people else None)
+        square = clips if self.stretch == 1 else map(self._with_square_pixels, clips)
+        return frames_of(square, self.tuning, self.people.fences if self.people else None)
+
+    def _with_square_pixels(self, clip: Clip) -> Clip:
+        return replace(clip, frames=imaging.stack([imaging.with_square_pixels(x, self.stretch) for x in clip.frames]))
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)
@@ -241,7 +251,7 @@ class Analyser:
         return any(self.people.glance(each, places, new) for each in frame.versions)
 
     def detect(self, image: UInt8Array, index: int = 0) -> list[Detection]:
-        """Who and what is in a single frame (H, W, 3) uint8 RGB."""
+        """Who and what is in a single frame (H, W, 3) uint8 RGB with square pixels."""
         people, _ = self._people(Frame.alone(image, index, self.people.fences if self.people else None), None, ())
         return [*people, *(each for finder in self.things for each in finder(image))]
 

@@ -37,12 +37,14 @@ class Detected:
 
 @dataclass(frozen=True)
 class Annotated:
-    """The people in a file: boxes (n, 5) by the index of their frame."""
+    """The people in a file: boxes (n, 5) by the index of their frame, which has this (height, width) there."""
 
     boxes: Mapping[int, Float32Array]
+    size: tuple[int, int]
 
     def __call__(self, frame: UInt8Array, index: int, is_thorough: bool, /) -> Float32Array:
-        return self.boxes.get(index, np.zeros((0, 5), np.float32))
+        y, x = np.divide(frame.shape[:2], self.size)
+        return self.boxes.get(index, np.zeros((0, 5), np.float32)) * np.array([x, y, x, y, 1], np.float32)
 
 
 def on_grid(found: Float32Array, frame: UInt8Array, margin: float = 0.0) -> list[tuple[Box, float]]:

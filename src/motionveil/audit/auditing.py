@@ -120,7 +120,7 @@ def audit_video(
 def _pairs(
     original: str | Path, output: str | Path, window: Window, every: float, on_progress: OnProgress | None
 ) -> Iterator[tuple[int, float, Picture, Picture]]:
-    """Yield the index, the time in the output, and both frames, every so many seconds."""
+    """Yield the index, the time in the output, and both frames, every so many seconds. The first has square pixels."""
     with Run(original, window, planar=True, on_progress=on_progress) as one, Run(output, Window(), planar=True) as two:
         others, due = (pair for clip in two.reader for pair in zip(clip.pts, clip.frames, strict=True)), 0.0
         for frame in (frame for clip in one.reader for frame in clip.frames):
@@ -130,7 +130,7 @@ def _pairs(
                 )
             if other[0] >= due:
                 due = float(other[0]) + every
-                yield one.done, float(other[0]), frame, other[1]
+                yield one.done, float(other[0]), imaging.with_square_pixels(frame, one.info.stretch), other[1]
             one.advance(1)
         if next(others, None) is not None:
             raise InputError(f"{output} has more frames than {original}; give the original that it was made from")
@@ -141,6 +141,7 @@ def _visible(
 ) -> Iterator[Finding]:
     """Those detections in a frame whose details are unchanged. Heads are judged by themselves."""
     grid = grid_of(*before.shape[:2])
+    scale = np.tile(np.divide(after.shape[:2], grid)[::-1], 2)
     old, new = (imaging.resize_image(each, grid) for each in (before, after))
     has_detail = cv2.morphologyEx(old, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2) >= _DETAIL
     is_same = cv2.blur(cv2.absdiff(old, new).max(2), (3, 3)) <= _SAME
@@ -156,7 +157,7 @@ def _visible(
         for what, mask in masks.items():
             unchanged = is_same[has_detail & (imaging.distance_transform(mask) > 1)]
             if unchanged.sum() >= _LEAST and unchanged.mean() >= _VISIBLE:
-                left, top, right, bottom = np.rint(np.multiply(each.box, after.shape[0] / grid[0])).astype(int).tolist()
+                left, top, right, bottom = np.rint(each.box * scale).astype(int).tolist()
                 picture = drawing.thumbnail(new[slices(grown(each.box, 12, grid) or each.box)], 160)
                 yield Finding(
                     round(time, 3),

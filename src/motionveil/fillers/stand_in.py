@@ -65,7 +65,7 @@ class StandIn:
                 front = opacity if clip.kept is None else np.maximum(opacity, clip.kept[index])
                 hidden = _on_grid(front, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
-                canvas = canvas_of(frame)
+                canvas = canvas_of(frame, hidden.shape)
                 picture = plate(canvas, hidden, flow, clip.plates[index] if clip.plates else None, labels)
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
@@ -148,6 +148,6 @@ def _still(person: Silhouette) -> Silhouette:
 def _on_grid(opacity: Float32Array, grid: tuple[int, ...]) -> Mask:
     """The cells that hidden pixels (H, W) have any influence on."""
     # Enlarged by a cell, every hidden pixel reaches one of the samples.
-    step = -(-len(opacity) // grid[0]) | 1
-    touched = cv2.dilate((opacity > 0).view(np.uint8), np.ones((step, step), np.uint8))
+    steps = [-(-pixels // cells) | 1 for pixels, cells in zip(opacity.shape, grid, strict=True)]
+    touched = cv2.dilate((opacity > 0).view(np.uint8), np.ones(steps, np.uint8))
     return imaging.dilate(imaging.resize_map(touched, grid) > 0, _RIM)

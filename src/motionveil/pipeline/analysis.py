@@ -132,9 +132,8 @@ class Analysis:
                     raise OptionError("the boxes of `tracks` are in pixels of the whole video; omit `size`")
                 boxes = read_tracks(self.tracks, info.width, info.height, None if self.window.end else run.last_frame)
                 first = ceil(info.start * info.frame_rate)
-                analyser = replace(
-                    analyser, sources=[*analyser.sources, Annotated({n - first: each for n, each in boxes.items()})]
-                )
+                annotated = Annotated({n - first: each for n, each in boxes.items()}, (info.height, info.width))
+                analyser = replace(analyser, sources=[*analyser.sources, annotated])
             made_with = {name: value for name, value in vars(self.settings).items() if name not in OF_RENDERING}
             made_with |= {
                 "window": self.window,
@@ -151,7 +150,7 @@ class Analysis:
                         self.source, self.wanted, self.settings, self.window, info, scene, workers
                     )
                 else:
-                    steps = record(replace(analyser, wraps=info.is_spherical), run.stages(run.reader), scene)
+                    steps = record(analyser.for_video(info), run.stages(run.reader), scene)
                 for done in steps:
                     run.advance(done - run.done)
             refine(scene, analyser.tuning)

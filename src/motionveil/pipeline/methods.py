@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -116,7 +116,7 @@ def build_obfuscator(
         raise OptionError(f"there is no person {absent[0]} in this video; see who is there with: motionveil people")
     if missing:
         analyser = (networks or Networks()).analyser(missing, wanted.things, settings)
-        live = replace(analyser, wraps=info is not None and info.is_spherical).live
+        live = analyser.for_video(info).live
     on_ground = getattr(filler, "draws_ground", False)
     check_keep_masks(wanted, filler)
     selection = Selection(

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from .. import drawing
+from .. import drawing, imaging
 from .._core.types import UInt8Array
 from ..scene.frames import frame_at
 from ..scene.scene import Track
@@ -19,9 +19,9 @@ _MIN_ASPECT = 0.75  # least width of a picture relative to its height, to leave 
 
 
 def read_frame(source: str | Path | int, time: float, window: Window | None = None) -> UInt8Array:
-    """The frame (H, W, 3) uint8 RGB at a time of its scene. window: how the source is read."""
+    """The frame (H, W, 3) uint8 RGB at a time of its scene, with square pixels. window: how the source is read."""
     with replace(window or Window(), start=time - 1e-4 if time > 1e-4 else None, end=None).open(source) as reader:
-        return np.asarray(next(iter(reader)).frames[0])
+        return np.asarray(imaging.with_square_pixels(next(iter(reader)).frames[0], reader.info.stretch))
 
 
 def picture_of(track: Track, scene: Scene, source: str | Path | int, window: Window | None = None) -> UInt8Array:

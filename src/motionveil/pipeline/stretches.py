@@ -50,7 +50,7 @@ class _Stretches:
         """The keyframes of the stretches that begin between two times."""
         try:
             with Run(self.source, replace(self.window, start=span[0] or None), planar=True) as run:
-                analyser = replace(self._analyser, wraps=run.info.is_spherical)
+                analyser = self._analyser.for_video(run.info)
                 return [[*map(encoded, analyser.keyframes(each))] for each in _divided(run.reader, span[1])]
         except NoFramesError:
             return []

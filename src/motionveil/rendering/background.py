@@ -43,10 +43,13 @@ _ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after
 _RIM = 3  # cells around those silhouettes
 
 
-def canvas_of(frame: Picture) -> UInt8Array:
-    """A frame as an RGB array at the size of its plate."""
-    scale = min(1.0, _SIDE / min(frame.shape[:2]))
-    return imaging.resize_image(frame, (round(frame.shape[0] * scale), round(frame.shape[1] * scale)))
+def canvas_of(frame: Picture, grid: tuple[int, ...]) -> UInt8Array:
+    """A frame as an RGB array at the size of its plate, and in the shape of its grid, where heads are round."""
+    height, width = frame.shape[:2]
+    if abs(height * grid[1] - width * grid[0]) > max(height, grid[0]):  # by more than a cell and a pixel
+        height, width = imaging.square_size((height, width), height * grid[1] / (width * grid[0]))
+    scale = min(1.0, _SIDE / min(height, width))
+    return imaging.resize_image(frame, (round(height * scale), round(width * scale)))
 
 
 def _camera_flow(flow: Float32Array, hidden: Mask) -> Float32Array | None:
@@ -101,7 +104,7 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             matrix = matrix @ _matrix(motion, keyframe.grid)
             if time - last < _STEP:
                 continue
-        view = _background(canvas_of(frame), keyframe, following, margin)
+        view = _background(canvas_of(frame, keyframe.grid), keyframe, following, margin)
         if plate is None or keyframe.flows is None:
             plate, start, last, matrix, is_open = view, time, time, np.eye(3, dtype=np.float32), True
         else:

@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 
 from .. import drawing
-from .._core.errors import OptionError
+from .._core.errors import InputError, OptionError
 from .._core.types import Clip, Point, UInt8Array
 from ..analysis.correction import Patch, PersonFollower, fitted, followed
 from ..analysis.things import TemplateFinder
@@ -23,7 +23,7 @@ from ..pipeline.methods import Wanted, build_obfuscator, filler_for, where_in
 from ..pipeline.people import read_frame
 from ..scene.edits import Edit
 from ..scene.frames import frame_at
-from ..scene.scene import AREA, MANUAL, PERSON, Box, Detection, Keyframe, Track, united
+from ..scene.scene import AREA, MANUAL, PERSON, Box, Detection, Keyframe, Track, grid_of, united
 from ..selective.templates import OBJECT_FEATURES, make_object_template
 from ..settings import Settings
 from .workspace import Video, Workspace
@@ -194,7 +194,10 @@ class Action:
         self._draw(MANUAL, matches())
 
     def _read(self, time: float) -> UInt8Array:
-        return _frame(self.video.source, time)
+        image = _frame(self.video.source, time)
+        if grid_of(*image.shape[:2]) != self._around(time)[0].grid:
+            raise InputError("an older version has analysed this video in another shape; delete it, and add it again")
+        return image
 
     def _follower(self) -> PersonFollower:
         networks = self.workspace.networks

@@ -1,0 +1,97 @@
+"""Video whose pixels are not square is analysed and drawn in the shape that players show."""
+
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+from motionveil import Scene, Settings, Where, Workers, analyse, audit_video, obfuscate_video
+from motionveil._core.types import UInt8Array
+from motionveil.fillers import make_filler
+from motionveil.pipeline.methods import Wanted, build_obfuscator
+from motionveil.pipeline.people import picture_of
+from motionveil.scene.exchange import rows_of
+from motionveil.video import probe
+
+from ..analysis.world import BLUE, RED, SIZE, ColourFinder, ColourNetworks, film, pixels_of, scene_of, written
+from ..audit.test_auditing import striped
+from ..conftest import clips_of
+from .test_obfuscation import read
+
+ASPECTS = pytest.mark.parametrize("aspect", [Fraction(2), Fraction(1, 2)], ids=["wide pixels", "tall pixels"])
+
+
+def resized(frames: UInt8Array, size: tuple[int, ...]) -> UInt8Array:
+    return np.stack([cv2.resize(each, size[1::-1], interpolation=cv2.INTER_AREA) for each in frames]).astype(np.uint8)
+
+
+def squeezed(path: Path, aspect: Fraction, frames: UInt8Array | None = None) -> Path:
+    frames = film(12, (RED, lambda t: 160 + t)) if frames is None else frames
+    return written(path, resized(frames, (int(SIZE[0] * min(aspect, 1)), int(SIZE[1] / max(aspect, 1)))), aspect)
+
+
+def box_of(scene: Scene) -> list[int]:
+    return [*next(scene.keyframes()).detections[0].box]
+
+
+@ASPECTS
+@pytest.mark.parametrize("workers", [None, Workers(2)], ids=["alone", "with workers"])
+@pytest.mark.usefixtures("calls")
+def test_people_are_found_in_their_true_shape(aspect: Fraction, workers: Workers | None, tmp_path: Path) -> None:
+    source = squeezed(tmp_path / "film.mp4", aspect)
+    with analyse(source, networks=ColourNetworks(), workers=workers) as scene:
+        assert box_of(scene) == pytest.approx([160, 30, 180, 100], abs=4)
+        assert picture_of(scene.tracks[1], scene, source).shape[:2] == pytest.approx((70, 20), abs=8)
+        in_pixels = np.multiply([160, 30], [1 / max(aspect, 1), min(aspect, 1)]).astype(float)
+        assert next(rows_of(scene)).box[:2] == pytest.approx(in_pixels, abs=4)
+
+
+@ASPECTS
+def test_the_result_looks_like_that_of_square_pixels(aspect: Fraction, tmp_path: Path) -> None:
+    def result(source: Path) -> UInt8Array:
+        networks = ColourNetworks(ColourFinder(has_heads=True))
+        return read(obfuscate_video(source, source.with_suffix(".out.mp4"), networks=networks, seed=1).target)[0]
+
+    shown, usual = (result(squeezed(tmp_path / f"{n}.mp4", each)) for n, each in enumerate([aspect, Fraction(1)]))
+    assert probe(tmp_path / "0.out.mp4").sample_aspect_ratio == aspect
+    assert not pixels_of(shown, RED).any()
+    assert (cv2.absdiff(resized(shown, SIZE), usual).max(3) > 50).mean() < 0.004
+
+
+@pytest.mark.parametrize("size", [(120, 120), (60, 240), (120, 720), (480, 240)])
+def test_a_scene_fits_any_shape_and_shows_no_hidden_pixel(size: tuple[int, int], rng: np.random.Generator) -> None:
+    original = film(12, (RED, lambda t: 100 + 2 * t))
+    method = build_obfuscator(Wanted.of(Where()), make_filler("stand_in", seed=1), Settings(), scene=scene_of(original))
+    (first,) = method.explain(clips_of(frames := resized(original, size)))
+    is_covered = np.asarray(first.original.opacity) > 0
+    noisy = np.where(is_covered[..., None], rng.integers(0, 256, frames.shape, np.uint8), frames)
+    assert np.array_equal(np.asarray(first.obfuscated.frames), np.asarray(next(method.stream(clips_of(noisy))).frames))
+    is_figure = np.ptp(np.asarray(first.obfuscated.frames), axis=3) > 15
+    assert is_covered[pixels_of(frames, RED)].all()
+    assert is_figure[pixels_of(frames, RED)].mean() > 0.7
+
+
+@ASPECTS
+def test_imported_boxes_are_in_pixels_of_the_file(aspect: Fraction, tmp_path: Path) -> None:
+    x, y = float(1 / max(aspect, 1)), float(min(aspect, 1))
+    (tracks := tmp_path / "tracks.txt").write_text(f"1,1,{160 * x},{30 * y},{20 * x},{70 * y},1,-1,-1,-1\n")
+    networks = ColourNetworks(ColourFinder(lambda left: 0))
+    with analyse(squeezed(tmp_path / "film.mp4", aspect), tracks=tracks, networks=networks) as scene:
+        assert box_of(scene) == pytest.approx([160, 30, 180, 100], abs=2)
+
+
+def test_the_audit_looks_at_the_true_shape(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    finder = ColourFinder(lambda left: 0.9 * (left > 150))
+    monkeypatch.setattr("motionveil.audit.auditing.Networks", lambda: ColourNetworks(finder))
+    source = squeezed(tmp_path / "film.mp4", Fraction(2), striped(film(2, (BLUE, lambda t: 200))))
+    (finding,) = audit_video(source, source).findings
+    assert finding.box == pytest.approx((100, 30, 10, 70), abs=3)
+
+
+@pytest.mark.parametrize("aspect", [Fraction(101, 100), Fraction(200), Fraction(1, 200)])
+def test_negligible_and_absurd_ratios_are_ignored(aspect: Fraction, tmp_path: Path) -> None:
+    source = written(tmp_path / "film.mp4", film(2, (RED, lambda t: 160)), aspect)
+    with analyse(source, networks=ColourNetworks()) as scene:
+        assert next(scene.keyframes()).grid == SIZE
