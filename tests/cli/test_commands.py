@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from fractions import Fraction
 from functools import partial
 from pathlib import Path
 
@@ -18,7 +19,9 @@ import pytest
 
 from motionveil import drawing
 from motionveil.cli import main
+from motionveil.selective.templates import default_library
 
+from ..analysis.world import written
 from ..conftest import textured
 from ..pipeline.test_obfuscation import read, write
 
@@ -115,6 +118,20 @@ def test_a_template_is_added_used_and_removed(run: Run, tmp_path: Path, rng: np.
     assert np.array_equal(result[:, :100], picture[:, :100])
     assert run("template", "remove", "logo")[0] == 0
     assert "logo" in complaint(run("template", "remove", "logo"))
+
+
+def test_a_template_is_made_in_the_shape_in_which_it_is_matched(
+    run: Run, tmp_path: Path, rng: np.random.Generator
+) -> None:
+    picture = textured(192, 256, rng) // 3
+    picture[66:126, 170:230] = 250
+    for name, aspect in (("square", 1), ("wide", 2)):
+        video = written(tmp_path / f"{name}.mp4", np.stack([picture[:, ::aspect]] * 2), Fraction(aspect))
+        point = f"{200 // aspect},96"
+        assert run("template", "add", name, "--image", video, "--point", point, "--short-side", 196)[0] == 0
+    square, wide = (default_library()[name].vector for name in ("square", "wide"))
+    assert square @ wide > 0.9 * np.linalg.norm(square) * np.linalg.norm(wide)
+    assert "from 0 to 127" in complaint(run("template", "add", "x", "--image", video, "--point", "200,96"))
 
 
 def test_template_refusals(run: Run, tmp_path: Path, rng: np.random.Generator) -> None:

@@ -1,5 +1,6 @@
 """Video whose pixels are not square is analysed and drawn in the shape that players show."""
 
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -7,12 +8,16 @@ import cv2
 import numpy as np
 import pytest
 
-from motionveil import Scene, Settings, Where, Workers, analyse, audit_video, obfuscate_video
-from motionveil._core.types import UInt8Array
+from motionveil import Scene, Settings, Where, Workers, analyse, audit_video, imaging, obfuscate_video
+from motionveil._core.planar import as_planar
+from motionveil._core.types import UInt8Array, VideoInfo
 from motionveil.fillers import make_filler
 from motionveil.pipeline.methods import Wanted, build_obfuscator
 from motionveil.pipeline.people import picture_of
+from motionveil.pipeline.runner import Progress
+from motionveil.rendering.cover import at_full_size
 from motionveil.scene.exchange import rows_of
+from motionveil.scene.scene import grid_of
 from motionveil.video import probe
 
 from ..analysis.world import BLUE, RED, SIZE, ColourFinder, ColourNetworks, film, pixels_of, scene_of, written
@@ -71,6 +76,49 @@ def test_a_scene_fits_any_shape_and_shows_no_hidden_pixel(size: tuple[int, int],
     is_figure = np.ptp(np.asarray(first.obfuscated.frames), axis=3) > 15
     assert is_covered[pixels_of(frames, RED)].all()
     assert is_figure[pixels_of(frames, RED)].mean() > 0.7
+
+
+@pytest.mark.parametrize(("size", "aspect"), [((240, 320), 1), ((256, 340), 64 / 51), ((480, 480), 4 / 3)])
+def test_no_hidden_colour_reaches_the_background_of_small_video(size: tuple[int, int], aspect: float) -> None:
+    original = film(3, (RED, lambda t: 100 + 3 * t))
+    scene, (clip,) = (
+        scene_of(resized(original, grid_of(*imaging.square_size(size, aspect)))),
+        clips_of(resized(original, size)),
+    )
+    method = build_obfuscator(Wanted.of(Where()), make_filler("stand_in", seed=1), Settings(), scene=scene)
+    covers = np.asarray(next(method.explain([clip])).original.opacity) > 0
+
+    def result(level: int) -> UInt8Array:
+        frames = [as_planar(each, (0.299, 0.114)) for each in clip.frames]
+        for frame, cover in zip(frames, covers, strict=True):
+            luma, *chroma = frame.planes
+            luma[cover] = level
+            for plane in chroma:  # all samples that the output replaces
+                plane[cv2.dilate(cover.view(np.uint8), np.ones((2, 3), np.uint8), anchor=(1, 0))[::2, ::2] > 0] = level
+        return np.asarray(next(method.stream([replace(clip, frames=imaging.stack(frames))])).frames)
+
+    assert np.array_equal(result(60), result(200))
+
+
+def test_a_thin_cover_survives_in_a_narrow_frame() -> None:
+    for column in range(100, 108):
+        mask = np.zeros((120, 480), bool)
+        mask[40:80, column] = True
+        assert at_full_size(mask, (120, 120))[40:80, column // 4].all()
+
+
+def test_an_analysis_that_began_in_another_shape_starts_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(progress: Progress) -> None:
+        if progress.done > 35:
+            raise KeyboardInterrupt
+
+    source = squeezed(tmp_path / "film.mp4", Fraction(2), film(60, (RED, lambda t: 100 + t)))
+    with monkeypatch.context() as earlier:
+        earlier.setattr(VideoInfo, "stretch", 1.0)
+        with pytest.raises(KeyboardInterrupt):
+            analyse(source, tmp_path / "film.scene", networks=ColourNetworks(), on_progress=interrupt)
+    with analyse(source, tmp_path / "film.scene", networks=ColourNetworks()) as scene:
+        assert {each.grid for each in scene.keyframes()} == {SIZE}
 
 
 @ASPECTS

@@ -103,9 +103,10 @@ def audit_video(
     wanted = Wanted.of(where_in(None, hide=hide))
     analyser = Networks().analyser(wanted.labels, wanted.things, settings or Settings(thresholds=(0.15, 0.4)))
     findings, count = list[Finding](), 0
-    for index, time, before, after in _pairs(original, output, window or Window(), every, on_progress):
+    for index, time, shown, before, after in _pairs(original, output, window or Window(), every, on_progress):
         count += 1
-        for each in _visible(analyser.detect(np.asarray(before), index), wanted.parts, before, after, time):
+        found, grid = analyser.detect(np.asarray(shown), index), grid_of(*shown.shape[:2])
+        for each in _visible(found, grid, wanted.parts, before, after, time):
             findings.append(each if len(findings) < _PICTURES else Finding(each.time, each.what, each.share, each.box))
     paths = SidePaths.of(output)
     beside = [
@@ -119,8 +120,8 @@ def audit_video(
 
 def _pairs(
     original: str | Path, output: str | Path, window: Window, every: float, on_progress: OnProgress | None
-) -> Iterator[tuple[int, float, Picture, Picture]]:
-    """Yield the index, the time in the output, and both frames, every so many seconds. The first has square pixels."""
+) -> Iterator[tuple[int, float, Picture, Picture, Picture]]:
+    """Yield the index, the time in the output, the original with square pixels, and both frames, every so often."""
     with Run(original, window, planar=True, on_progress=on_progress) as one, Run(output, Window(), planar=True) as two:
         others, due = (pair for clip in two.reader for pair in zip(clip.pts, clip.frames, strict=True)), 0.0
         for frame in (frame for clip in one.reader for frame in clip.frames):
@@ -130,17 +131,21 @@ def _pairs(
                 )
             if other[0] >= due:
                 due = float(other[0]) + every
-                yield one.done, float(other[0]), imaging.with_square_pixels(frame, one.info.stretch), other[1]
+                yield one.done, float(other[0]), imaging.with_square_pixels(frame, one.info.stretch), frame, other[1]
             one.advance(1)
         if next(others, None) is not None:
             raise InputError(f"{output} has more frames than {original}; give the original that it was made from")
 
 
 def _visible(
-    found: Sequence[Detection], parts: Sequence[str], before: Picture, after: Picture, time: float
+    found: Sequence[Detection],
+    grid: tuple[int, int],
+    parts: Sequence[str],
+    before: Picture,
+    after: Picture,
+    time: float,
 ) -> Iterator[Finding]:
     """Those detections in a frame whose details are unchanged. Heads are judged by themselves."""
-    grid = grid_of(*before.shape[:2])
     scale = np.tile(np.divide(after.shape[:2], grid)[::-1], 2)
     old, new = (imaging.resize_image(each, grid) for each in (before, after))
     has_detail = cv2.morphologyEx(old, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2) >= _DETAIL

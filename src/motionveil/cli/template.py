@@ -4,16 +4,17 @@ from pathlib import Path
 from typing import Any
 
 import click
+import numpy as np
 
-from .. import drawing
+from .. import drawing, imaging
 from .._core.errors import OptionError, TemplateError
-from .._core.types import Point
+from .._core.types import Point, UInt8Array
 from ..networks.engine import read_vector
 from ..pipeline.networks import Networks
 from ..selective import templates
 from ..selective.method import saliency_maps
 from ..selective.templates import GROUPS, TemplateLibrary, change_user_library, default_library
-from ..video import check_target, read_picture
+from ..video import can_reread, check_target, probe, read_picture
 from . import options as shared
 from .options import PAIR, PATH, SECONDS, option
 from .terminal import say
@@ -52,10 +53,9 @@ def add(name: str, image: Path | None, descriptor: Path | None, overwrite: bool,
     is_object = options["features"].startswith("dinov2") and name not in GROUPS["all"]
     if not is_object and (len(points) > 1 or not_points):
         raise OptionError("such a template has one --point and no --not-point; omit the others")
-    extractor, picture = (
-        shared.extractor_of(options),
-        None if image is None else read_picture(image, time=options["time"]),
-    )
+    extractor, picture = shared.extractor_of(options), None
+    if image is not None:
+        picture, (points, not_points) = _as_analysed(image, options["time"], points, not_points)
     if name in default_library().made_with(extractor.fingerprint) and not overwrite:
         raise TemplateError(f"a template named {name!r} already exists; choose another name, or pass --overwrite")
     origin = Path(str(image or descriptor)).name
@@ -81,6 +81,16 @@ def add(name: str, image: Path | None, descriptor: Path | None, overwrite: bool,
             )
 
 
+def _as_analysed(image: Path, time: float, *groups: list[Point]) -> tuple[UInt8Array, list[list[Point]]]:
+    """A frame with square pixels, as templates are matched in it, and points of the file in it."""
+    stored = read_picture(image, time=time)
+    for point in (point for group in groups for point in group):
+        templates.check_point(point, stored)
+    picture = np.asarray(imaging.with_square_pixels(stored, probe(image).stretch if can_reread(image) else 1))
+    down, across = np.divide(picture.shape[:2], stored.shape[:2]).tolist()
+    return picture, [[Point(x * across, y * down) for x, y in group] for group in groups]
+
+
 @command.command("list")
 def list_() -> None:
     """List all templates and groups."""
@@ -100,7 +110,7 @@ def show(name: str, image: Path, time: float, output: Path | None, overwrite: bo
     """Show where a template, or each of a group, matches an image."""
     output, library, networks = output or Path(f"{name}.png"), default_library(), Networks()
     check_target(output, [image], overwrite)
-    picture, tiles = read_picture(image, time=time), []
+    picture, tiles = _as_analysed(image, time)[0], []
     for template in (each for each in library if each.name in library.names([name])):
         saliency = saliency_maps(picture, [template], networks.extractor_of(template.fingerprint))[0]
         tiles.append((f"{template.name}: at most {saliency.max():.2f}", drawing.overlay(picture, saliency)))

@@ -147,7 +147,9 @@ def _still(person: Silhouette) -> Silhouette:
 
 def _on_grid(opacity: Float32Array, grid: tuple[int, ...]) -> Mask:
     """The cells that hidden pixels (H, W) have any influence on."""
-    # Enlarged by a cell, every hidden pixel reaches one of the samples.
-    steps = [-(-pixels // cells) | 1 for pixels, cells in zip(opacity.shape, grid, strict=True)]
+    # Enlarged by a cell, every hidden pixel reaches one of the samples. In small frames, its colour outruns the rim.
+    sides = np.divide(opacity.shape, grid)
+    reach = _CHROMA + (np.ptp(sides) > 0.01)  # stretching to square pixels spreads it further
+    steps = np.maximum(np.ceil(sides), 2 * np.ceil(reach - _RIM * sides)).astype(int) | 1
     touched = cv2.dilate((opacity > 0).view(np.uint8), np.ones(steps, np.uint8))
     return imaging.dilate(imaging.resize_map(touched, grid) > 0, _RIM)

@@ -138,6 +138,7 @@ class Analysis:
             made_with |= {
                 "window": self.window,
                 "tracks": self.tracks and file_digest(self.tracks),
+                "stretch": info.stretch,
                 "version": version("motionveil"),
             }
             description = Description(
