@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from typing import Any
 
 import cv2
 import numpy as np
@@ -10,7 +11,7 @@ import pytest
 
 from motionveil import imaging
 from motionveil._core.errors import DependencyError, OptionError
-from motionveil._core.types import Picture
+from motionveil._core.types import Picture, UInt8Array
 from motionveil.flow import FLOW_ESTIMATORS, DISFlow, FlowEstimator, RAFTFlow, with_motion
 from motionveil.flow.motion import PreparedFrame
 
@@ -91,6 +92,30 @@ def test_motion_does_not_depend_on_clips(lengths: list[int], rng: np.random.Gene
     ]
     assert flows[0] is None
     assert len(flows) == 7
+
+
+def flows_of(*frames: UInt8Array) -> list[float | None]:
+    """The largest motion in each frame after the first."""
+    (clip,) = with_motion(clips_of(np.stack(frames)), ConstantFlow(2, 0))
+    return [None if flow is None else float(abs(flow).max()) for flow in clip.flow_to_previous or ()][1:]
+
+
+@pytest.mark.parametrize("axes", [(0, 1, 2), (1, 0, 2)], ids=["landscape", "portrait"])
+def test_a_flash_with_a_rolling_shutter_is_neither_a_cut_nor_a_motion(
+    axes: tuple[int, ...], rng: np.random.Generator
+) -> None:
+    frames = np.stack([textured(96, 128, rng) // 3] * 5)
+    frames[1, 50:] += 140
+    frames[2, :50] += 140
+    assert flows_of(*(each.transpose(axes) for each in frames)) == [0, 0, 0, 2]
+
+
+@pytest.mark.parametrize("inside", [np.s_[14:-14], np.s_[:, 20:-20], np.s_[16:-16, 22:-22]])
+def test_shots_that_share_a_border_are_still_cut(inside: Any, rng: np.random.Generator) -> None:
+    first = textured(96, 128, rng) // 2
+    second = first.copy()
+    second[inside] = textured(96, 128, rng)[inside] // 2 + 120
+    assert flows_of(first, second) == [None]
 
 
 def test_a_cut_has_no_flow_and_a_flash_has(rng: np.random.Generator) -> None:

@@ -13,6 +13,7 @@ import numpy as np
 from .. import imaging
 from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, UInt8Array, VideoInfo
+from ..flow import is_relit
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, united, whole
@@ -181,7 +182,7 @@ class Analyser:
                 expected = warped(last.frame.picture, backwards)
                 missed = imaging.differs(look.frame.picture, expected, self.tuning.changed_level)
                 keyframe = Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading, missed)
-                yield tracked(keyframe, look.frame)
+                yield tracked(replace(keyframe, is_relit=is_relit(last.frame.image, look.frame.image)), look.frame)
                 last = look
 
     def _followed(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:

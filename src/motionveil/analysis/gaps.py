@@ -120,7 +120,7 @@ def _with_rest(
     cells, is_head = place.cells.copy(), has_values(place.cells, HEAD)
     # A head or a body that has not moved keeps its parts, so that these stay hidden.
     for part in (is_head, place.silhouette & ~is_head):
-        if (part & (changed_in(place, later) | ~last.unchanged)).sum() > tuning.sliver * part.sum():
+        if (part & (_stirred_in(place, later) | ~last.unchanged)).sum() > tuning.sliver * part.sum():
             cells[part] = FRINGE
     own, both = person.within(reach), united(replace(place, cells=cells), person).within(reach)
     rest = cropped(np.where(has_values(own, HEAD), own, both), reach, 0) or person
@@ -137,10 +137,10 @@ def _followed(
         return None
     is_distant = max(place.cells.shape) < _DISTANT * min(keyframe.grid)
     is_single = len(later.times) == 1 and not later.is_fading and not is_distant
-    if is_single and changed_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
+    if is_single and _stirred_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
-    now = replace(last, time=time, place=place, unchanged=last.unchanged & ~changed_in(place, later))
+    now = replace(last, time=time, place=place, unchanged=last.unchanged & ~_stirred_in(place, later))
     presence, is_behind = _presence(now, keyframe, summary, tuning), _is_behind(place, keyframe, tuning)
     pause = np.inf if gap is None else gap[1].time - gap[0].time
     is_brief, is_held = pause <= tuning.gap_seconds, abs(keyframe.time - time) <= tuning.hold
@@ -220,6 +220,11 @@ def changed_in(place: Detection, keyframe: Keyframe) -> Mask:
     return changed
 
 
+def _stirred_in(place: Detection, keyframe: Keyframe) -> Mask:
+    """Like `changed_in`, but a change of light does not show that anybody has left."""
+    return changed_in(place, replace(keyframe, changed=keyframe.changed & False) if keyframe.is_relit else keyframe)
+
+
 def _between(one: Detection, two: Detection, share: float) -> Detection:
     """Somebody who was followed from both ends of a gap, at this share of the way. The nearer end is drawn."""
     near, far = (one, two) if share < 0.5 else (two, one)
@@ -241,7 +246,7 @@ def _with_still_parts(keyframes: Iterable[Keyframe], tuning: Tuning, *, backward
             if key in since and abs(keyframe.time - since[key]) >= tuning.lasting_seconds:
                 bodies[key] = replace(person, score=0), person.silhouette
             elif key in known and later.flows is not None:
-                body, unchanged = bodies[key] = known[key][0], known[key][1] & ~changed_in(known[key][0], later)
+                body, unchanged = bodies[key] = known[key][0], known[key][1] & ~_stirred_in(known[key][0], later)
                 rest = body.silhouette & (person.within(body.box) == 0)
                 is_inside = body.silhouette_in(person.box)[person.silhouette].sum() > 0.7 * person.silhouette.sum()
                 is_part = is_inside and rest.sum() > tuning.sliver * body.silhouette.sum()

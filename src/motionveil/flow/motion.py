@@ -17,6 +17,8 @@ from .._core.types import Clip, Float32Array, Picture, UInt8Array
 _SIGNATURE_SIZE = (36, 48)
 _BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
 _PAN, _SAME_VIEW = 6, 0.9  # the largest shift between two signatures in their pixels, and their least correlation then
+_SAME_CORNERS = 0.45  # least correlation of the corners of one view in two lights; cuts reach about 0.35
+_LIT_LEVEL, _LIT_SHARE = 14, 0.35  # grey levels by which, and the share of a frame in which, its light then differs
 _MARGIN = 0.02  # distance from hidden regions at which the background begins, relative to the short side
 _SAMPLES, _MIN_SAMPLES = 600, 20  # target and minimum sample counts for fitting camera motion
 _AT_REST = 0.1  # motion in pixels of the flow below which the camera counts as static
@@ -59,12 +61,35 @@ def _signature(frame: Picture) -> Float32Array:
 
 
 def _is_cut(before: Float32Array, now: Float32Array) -> bool:
-    """Whether there is a cut between two frames: they differ strongly, by more than their brightness or a pan."""
+    """Whether there is a cut between two frames: they differ strongly, by more than their light or a pan."""
     if np.abs(before - now).mean() < 12.0:
         return False
     a, b = before - before.mean(), now - now.mean()
     scale = float(np.sqrt((a * a).sum() * (b * b).sum()))
-    return scale == 0 or (float((a * b).sum()) / scale < 0.6 and not _is_pan(a, b))
+    return scale == 0 or (float((a * b).sum()) / scale < 0.6 and not _is_pan(a, b) and not _have_same_corners(a, b))
+
+
+def is_relit(before: Picture, now: Picture) -> bool:
+    """Whether two frames (H, W, 3) uint8 RGB show one view, a large part of which is brighter or darker."""
+    return _is_relit(_signature(before), _signature(now))
+
+
+def _is_relit(one: Float32Array, two: Float32Array) -> bool:
+    # Where things move, differences of both signs lie side by side, and cancel.
+    return bool((abs(imaging.smooth(one - two, 3.0)) > _LIT_LEVEL).mean() > _LIT_SHARE and _have_same_corners(one, two))
+
+
+def _have_same_corners(before: Float32Array, now: Float32Array) -> bool:
+    """Whether two signatures have the same corners. A lamp lights only a part, as does a flash with a rolling shutter.
+
+    The mixed derivative is blind to the edge of such a band, and to black bars. Two shots can share captions or a
+    border, so their middles must agree as well.
+    """
+    corners = [np.asarray(cv2.Sobel(each, -1, 1, 1), np.float32) for each in (before, now)]
+    one, two = (each / np.sqrt(imaging.smooth(each**2, 2.0) + 1) for each in corners)
+    middle = tuple(slice(side // 4, -side // 4) for side in one.shape)
+    pairs = (one, two), (one[middle], two[middle])
+    return all((a * b).sum() > _SAME_CORNERS * np.linalg.norm(a) * np.linalg.norm(b) for a, b in pairs)
 
 
 def _is_pan(before: Float32Array, now: Float32Array) -> bool:
@@ -104,8 +129,12 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
                 flows.append(np.zeros((1, 1, 2), np.float32))
                 continue
             prepared = estimator.prepare(frame)
-            is_first = before is None or _is_cut(before, now)
-            flows.append(None if is_first else estimator.between(prepared, previous))
+            if before is None or _is_cut(before, now):
+                flows.append(None)
+            elif _is_relit(before, now):  # the view has hardly moved, but flow would follow the light
+                flows.append(np.zeros((1, 1, 2), np.float32))
+            else:
+                flows.append(estimator.between(prepared, previous))
             previous, before = prepared, now
         yield replace(clip, flow_to_previous=tuple(flows))
 

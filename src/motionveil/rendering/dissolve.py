@@ -25,6 +25,7 @@ _LEVEL = 16  # difference from which a cell has changed
 _WIDTH, _WIDEST = 0.3, 0.09  # of a wide change: relative to the root of a figure's area, and at most to the short side
 _DENSE, _SPARSE = 0.7, 0.2  # changed shares of a square of that width that start a dissolve, and to which it spreads
 _FAST = 0.4  # motion per frame that can explain such a change, in its widths
+_RELIT = 0.15  # share of a frame that changes in plain view, from which the light has changed
 _SIDE = 180  # the largest short side at which changes are judged
 
 
@@ -65,10 +66,14 @@ class Dissolve:
 
 def _mixed(now: _Frame, last: _Frame, flow: Float32Array) -> _Frame:
     """Start and continue dissolves in the picture of a frame. flow: (h, w, 2), to the last one."""
+    # Beside whatever moves, flow drags the background along.
+    changed = _differs(now.drawn, warped(last.drawn, flow)) & _differs(now.drawn, last.drawn)
+    if (changed & (cv2.max(now.hidden, last.hidden) == 0)).mean() > _RELIT:  # the old light would linger as a halo
+        return now
     # What was visible a frame ago may be somebody who was missed.
     is_free = ~imaging.dilate(cv2.min(now.hidden, warped(last.hidden, flow)) < 255, 1.5)
     speeds, size = _speeds(now, last, flow), now.shown.shape
-    before = np.maximum(warped(last.rest, flow), _jumps(now, last, flow, is_free, speeds))
+    before = np.maximum(warped(last.rest, flow), _jumps(now, last, changed & is_free, speeds))
     rest = (before - np.float32((now.time - last.time) / _SECONDS) - speeds / (_STRIDE * min(speeds.shape))).clip(0)
     if not (rest := rest * (is_free := is_free & ~_details(now, last))).any():
         return now
@@ -86,11 +91,9 @@ def _mixed(now: _Frame, last: _Frame, flow: Float32Array) -> _Frame:
     return now._replace(rest=rest)
 
 
-def _jumps(now: _Frame, last: _Frame, flow: Float32Array, is_free: Mask, speeds: Float32Array) -> Mask:
-    """The free cells (h, w) that belong to wide changes which no motion explains."""
-    # Beside whatever moves, flow drags the background along.
-    moved, still = (_differs(now.drawn, each) for each in (warped(last.drawn, flow), last.drawn))
-    changed, jumps, grid = (moved & still & is_free) * np.uint8(255), np.zeros_like(is_free), is_free.shape
+def _jumps(now: _Frame, last: _Frame, is_changed: Mask, speeds: Float32Array) -> Mask:
+    """The cells (h, w) that belong to wide changes which no motion explains."""
+    changed, jumps, grid = is_changed * np.uint8(255), np.zeros_like(is_changed), is_changed.shape
     widest, places = _WIDEST * min(grid), (_place(each, grid) for each in (*now.people, *last.people))
     for box, width in [*(each for each in places if each[1] < widest), (np.array([0, 0, *grid[::-1]]), widest)]:
         side = max(3, round(width) | 1)

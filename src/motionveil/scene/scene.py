@@ -198,6 +198,7 @@ class Keyframe:
         is_fading: Whether one picture dissolves into another in these frames.
         unexplained: Like `changed`, but apart from all motion that the flow has followed. Only refinement needs it.
         held: (n, rows, columns), the cells of things that people hold, at each of `times`. None if there are none.
+        is_relit: Whether the light has changed since the previous keyframe, as by a flash or a lamp.
     """
 
     index: int
@@ -208,6 +209,7 @@ class Keyframe:
     is_fading: bool = False
     unexplained: Mask | None = field(default=None, repr=False)
     held: Mask | None = field(default=None, repr=False)
+    is_relit: bool = False
 
     @property
     def time(self) -> float:

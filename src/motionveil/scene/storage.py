@@ -353,7 +353,7 @@ def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
             if getattr(each, name) is not None:
                 arrays[f"{name} {number}"] = getattr(each, name).astype(np.float16)
     detections = [{name: getattr(each, name) for name in _PLAIN} for each in keyframe.detections]
-    record = json.dumps([keyframe.times, keyframe.grid, keyframe.is_fading, detections])
+    record = json.dumps([keyframe.times, keyframe.grid, keyframe.is_fading, detections, keyframe.is_relit])
     compressor = zlib.compressobj(strategy=zlib.Z_RLE)
     data = save({**arrays, "record": np.frombuffer(record.encode(), np.uint8)})
     return bz2.compress(data) if small else compressor.compress(data) + compressor.flush()
@@ -363,7 +363,7 @@ def decoded(index: int, data: bytes) -> Keyframe:
     """The inverse of `encoded`. Raises one of `_DAMAGE` for anything else."""
     decompressor = bz2.BZ2Decompressor() if data[:3] == b"BZh" else zlib.decompressobj()
     arrays = load(decompressor.decompress(data, _MAX_ROW))
-    times, (rows, columns), is_fading, records = json.loads(arrays["record"].tobytes())
+    times, (rows, columns), is_fading, records, *is_relit = json.loads(arrays["record"].tobytes())
     changed = _unpacked(arrays["changed"], rows, columns)
     unexplained = _unpacked(arrays["unexplained"], rows, columns) if "unexplained" in arrays else None
     flows, held = arrays.get("flows"), arrays.get("held")
@@ -387,7 +387,7 @@ def decoded(index: int, data: bytes) -> Keyframe:
         if not 0 <= detections[-1].vagueness <= 1 or not np.isfinite(floats.get("poles", 0)).all():
             raise ValueError
     times = tuple(map(float, times))
-    return Keyframe(index, times, flows, changed, tuple(detections), bool(is_fading), unexplained, held)
+    return Keyframe(index, times, flows, changed, tuple(detections), bool(is_fading), unexplained, held, any(is_relit))
 
 
 def _unpacked(bits: UInt8Array, rows: int, columns: int) -> Mask:

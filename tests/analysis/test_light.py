@@ -1,0 +1,52 @@
+"""A flash or a lamp changes what everything looks like, but not who is there."""
+
+import cv2
+import numpy as np
+import pytest
+
+from motionveil._core.types import UInt8Array
+from motionveil.rendering.dissolve import Dissolve
+
+from .world import RED, ColourFinder, covered, film, pixels_of, scene_of
+
+
+def dim(frames: UInt8Array, lit: slice) -> UInt8Array:
+    """A dim film, in which the lower part of some frames is lit."""
+    frames = frames // 2
+    frames[lit, 60:] += 120
+    return frames
+
+
+def seen_until(looks: int) -> ColourFinder:
+    finder = ColourFinder(lambda left: 0.9 * (len(finder.looks) <= looks))
+    return finder
+
+
+@pytest.mark.parametrize("lit", [np.s_[30:31], np.s_[30:]], ids=["flash", "lamp"])
+def test_a_sleeper_who_is_missed_stays_covered(lit: slice) -> None:
+    frames = film(70, (RED, lambda t: 100))
+    scene = scene_of(shown := dim(frames, lit), seen_until(2))
+    assert len(scene.shots) == 1
+    assert covered(shown, scene)[pixels_of(frames, RED)].all()
+
+
+def test_a_walker_keeps_their_number_through_flashes() -> None:
+    frames = film(40, (RED, lambda t: 60 + 2 * t))
+    scene = scene_of(shown := dim(frames, np.s_[8::12]))
+    assert [*scene.tracks] == [1]
+    assert covered(shown, scene)[pixels_of(frames, RED)].all()
+
+
+def test_the_cover_still_ends_when_somebody_leaves_after_a_flash() -> None:
+    shown = dim(film(70, (RED, lambda t: 100 if t < 40 else None)), np.s_[20:21])
+    assert not covered(shown, scene_of(shown))[60:].any()
+
+
+@pytest.mark.parametrize("is_everywhere", [False, True])
+def test_a_flash_leaves_no_halo_under_the_cover(is_everywhere: bool) -> None:
+    hidden = cv2.circle(np.zeros((120, 240), np.uint8), (120, 60), 40, 1, -1) > 0
+    dissolve, flash = Dissolve(), np.zeros((120, 240, 3), np.uint8)
+    flash[hidden | is_everywhere] = 200
+    dissolve(flash, [], hidden, None, 0.0)
+    dissolve(picture := np.zeros_like(flash), [], hidden, np.zeros((24, 48, 2), np.float32), 0.04)
+    assert picture.any() != is_everywhere
