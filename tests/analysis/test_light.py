@@ -50,3 +50,27 @@ def test_a_flash_leaves_no_halo_under_the_cover(is_everywhere: bool) -> None:
     dissolve(flash, [], hidden, None, 0.0)
     dissolve(picture := np.zeros_like(flash), [], hidden, np.zeros((24, 48, 2), np.float32), 0.04)
     assert picture.any() != is_everywhere
+
+
+def test_a_sleeper_stays_covered_after_a_white_frame() -> None:
+    shown = (frames := film(70, (RED, lambda t: 100))).copy()
+    shown[:, :, ::2] //= 2
+    shown[:, :, :80] //= 2
+    shown[:, :, 160:] //= 4
+    shown[30] = 255
+    assert covered(shown, scene_of(shown, seen_until(2)))[31:][pixels_of(frames, RED)[31:]].all()
+
+
+def test_the_cover_of_a_missed_walker_moves_on_in_a_strobe() -> None:
+    frames = film(50, (RED, lambda t: 20 + 4 * t))
+    scene = scene_of(shown := dim(frames, np.s_[1::2]), ColourFinder(lambda left: 0 if 80 < left < 150 else 0.9))
+    assert covered(shown, scene)[pixels_of(frames, RED)].mean() > 0.97
+
+
+@pytest.mark.parametrize("is_lamp", [False, True], ids=["exposure", "lamp"])
+def test_no_figure_stays_of_somebody_who_goes_as_the_light_changes(is_lamp: bool) -> None:
+    frames = film(90, (RED, lambda t: 100 if t < 30 else None))
+    shown = dim(frames, np.s_[30:]) if is_lamp else np.concatenate([frames[:30], frames[30:] // 3 * 2])
+    people = [each for keyframe in scene_of(shown).keyframes(2.8) for each in keyframe.detections]
+    assert [each.is_glimpse for each in people] == [True] * len(people)
+    assert people

@@ -95,19 +95,25 @@ def test_motion_does_not_depend_on_clips(lengths: list[int], rng: np.random.Gene
 
 
 def flows_of(*frames: UInt8Array) -> list[float | None]:
-    """The largest motion in each frame after the first."""
-    (clip,) = with_motion(clips_of(np.stack(frames)), ConstantFlow(2, 0))
-    return [None if flow is None else float(abs(flow).max()) for flow in clip.flow_to_previous or ()][1:]
+    """The mean motion in pixels in each frame after the first."""
+    (clip,) = with_motion(clips_of(np.stack(frames)), DISFlow())
+    flows = (clip.flow_to_previous or ())[1:]
+    return [
+        None if flow is None else float(abs(imaging.resize_flow(flow, frames[0].shape[:2])).sum(2).mean())
+        for flow in flows
+    ]
 
 
 @pytest.mark.parametrize("axes", [(0, 1, 2), (1, 0, 2)], ids=["landscape", "portrait"])
-def test_a_flash_with_a_rolling_shutter_is_neither_a_cut_nor_a_motion(
-    axes: tuple[int, ...], rng: np.random.Generator
+@pytest.mark.parametrize("speed", [0, 1])
+def test_a_flash_with_a_rolling_shutter_is_no_cut_and_leaves_the_flow(
+    axes: tuple[int, ...], speed: int, rng: np.random.Generator
 ) -> None:
-    frames = np.stack([textured(96, 128, rng) // 3] * 5)
+    view = textured(96, 140, rng) // 3
+    frames = np.stack([view[:, speed * t : speed * t + 128] for t in range(5)])
     frames[1, 50:] += 140
     frames[2, :50] += 140
-    assert flows_of(*(each.transpose(axes) for each in frames)) == [0, 0, 0, 2]
+    assert flows_of(*(each.transpose(axes) for each in frames)) == pytest.approx([speed] * 4, abs=0.6)
 
 
 @pytest.mark.parametrize("inside", [np.s_[14:-14], np.s_[:, 20:-20], np.s_[16:-16, 22:-22]])

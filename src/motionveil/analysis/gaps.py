@@ -37,7 +37,7 @@ _RESTING = 0.5  # speed up to which somebody may be at rest, in their lengths pe
 class _Missing:
     """Somebody who is not detected: their last detection and its time, where it is now, and its unchanged cells.
 
-    velocity: theirs before, as x and y in cells per second.
+    velocity: theirs before, as x and y in cells per second. was_relit: whether light may have hidden a change.
     """
 
     seen: Detection
@@ -45,6 +45,7 @@ class _Missing:
     place: Detection
     unchanged: Mask
     velocity: complex = 0j
+    was_relit: bool = False
 
 
 class _Presence(IntEnum):
@@ -140,7 +141,8 @@ def _followed(
     if is_single and _stirred_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
-    now = replace(last, time=time, place=place, unchanged=last.unchanged & ~_stirred_in(place, later))
+    unchanged = last.unchanged & ~_stirred_in(place, later)
+    now = replace(last, time=time, place=place, unchanged=unchanged, was_relit=last.was_relit or later.is_relit)
     presence, is_behind = _presence(now, keyframe, summary, tuning), _is_behind(place, keyframe, tuning)
     pause = np.inf if gap is None else gap[1].time - gap[0].time
     is_brief, is_held = pause <= tuning.gap_seconds, abs(keyframe.time - time) <= tuning.hold
@@ -178,6 +180,7 @@ def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tu
     is_still = min(own, default=0) >= 1 - tuning.sliver and (returns or around >= 1 - tuning.sliver / 2)
     is_still &= abs(person.velocity) < _RESTING * max(seen.cells.shape)  # who was on the move has hardly stayed
     is_evident = is_still and summary.end - summary.start >= INSTANT and not _may_have_left(seen, keyframe.grid[1])
+    is_evident &= not person.was_relit
     is_evident |= min(own, default=0) >= tuning.unchanged_share and _comes_back(summary, keyframe.time, tuning)
     return _Presence.EVIDENT if is_evident else _Presence.LIKELY
 

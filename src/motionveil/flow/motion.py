@@ -76,7 +76,9 @@ def is_relit(before: Picture, now: Picture) -> bool:
 
 def _is_relit(one: Float32Array, two: Float32Array) -> bool:
     # Where things move, differences of both signs lie side by side, and cancel.
-    return bool((abs(imaging.smooth(one - two, 3.0)) > _LIT_LEVEL).mean() > _LIT_SHARE and _have_same_corners(one, two))
+    if (abs(imaging.smooth(one - two, 3.0)) > _LIT_LEVEL).mean() <= _LIT_SHARE:
+        return False
+    return bool(min(one.std(), two.std()) < _BLANK) or _have_same_corners(one, two)  # a blank frame may be any view
 
 
 def _have_same_corners(before: Float32Array, now: Float32Array) -> bool:
@@ -116,6 +118,7 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
         ```
     """
     previous: Any = None
+    last: Any = None
     before: Float32Array | None = None
     for clip in clips:
         if clip.flow_to_previous is not None:
@@ -131,12 +134,30 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
             prepared = estimator.prepare(frame)
             if before is None or _is_cut(before, now):
                 flows.append(None)
-            elif _is_relit(before, now):  # the view has hardly moved, but flow would follow the light
-                flows.append(np.zeros((1, 1, 2), np.float32))
+            elif _is_relit(before, now):
+                flows.append(_flow_of_patterns(frame, last, estimator))
             else:
                 flows.append(estimator.between(prepared, previous))
-            previous, before = prepared, now
+            previous, before, last = prepared, now, frame
         yield replace(clip, flow_to_previous=tuple(flows))
+
+
+def _flow_of_patterns(source: Picture, target: Picture, estimator: FlowEstimator) -> Float32Array:
+    """The flow between two frames in different light, which it would follow otherwise."""
+    one, two = _pattern(source), _pattern(target)
+    flow = estimator(*(cv2.cvtColor(each, cv2.COLOR_GRAY2RGB) for each in (one, two)))
+    # Where a flash has burnt out the pattern, flow is arbitrary. It counts only if it fits better than rest.
+    flags, fine = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP, imaging.resize_flow(flow, one.shape)
+    moved = cv2.remap(two, fine, None, flags, borderMode=cv2.BORDER_REPLICATE)
+    moving, resting = (imaging.smooth(cv2.absdiff(one, each).astype(np.float32), 5.0) for each in (moved, two))
+    return flow * imaging.resize_map((moving < resting).astype(np.float32), flow.shape)[..., None]
+
+
+def _pattern(frame: Picture) -> UInt8Array:
+    """A small grey image (h, w) with the same brightness and contrast everywhere."""
+    grey = imaging.smooth(_small_grey(frame, 144).astype(np.float32), _SMOOTHING)
+    detail = grey - imaging.smooth(grey, 2.0)
+    return np.asarray((128 + 50 * detail / np.sqrt(imaging.smooth(detail**2, 4.0) + 4)).clip(0, 255), np.uint8)
 
 
 def camera_motion(flow: Float32Array, hidden: Float32Array) -> Float32Array | None:
