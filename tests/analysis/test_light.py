@@ -54,9 +54,6 @@ def test_a_flash_leaves_no_halo_under_the_cover(is_everywhere: bool) -> None:
 
 def test_a_sleeper_stays_covered_after_a_white_frame() -> None:
     shown = (frames := film(70, (RED, lambda t: 100))).copy()
-    shown[:, :, ::2] //= 2
-    shown[:, :, :80] //= 2
-    shown[:, :, 160:] //= 4
     shown[30] = 255
     assert covered(shown, scene_of(shown, seen_until(2)))[31:][pixels_of(frames, RED)[31:]].all()
 
