@@ -7,8 +7,9 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 * Scene changed: pixels that differ by more than 20 levels, and lie more than 3 % of the short side away from people.
 * Flicker: pixels that jump from one frame to the next, although optical flow explains the original there.
 * With ``--detector``: people and objects that DETR finds again in the result, and people that it finds there alone.
-* With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands (install mediapipe 0.10)
-  finds again in the result, within a fifth of the hand's size of where it finds them in the original.
+* With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands finds again in the
+  result, within a fifth of the hand's size of where it finds them in the original. Its pins conflict with ours, so:
+  ``pip install absl-py attrs flatbuffers matplotlib 'protobuf<5' && pip install --no-deps mediapipe==0.10.21``.
 
 ``--degrade`` first makes the clips dim; dim with a lamp in view; grey, flat and noisy; lit by sodium lamps or by blue
 stage light; green as through night vision; or it draws a net or bars over them. Use an output folder for each kind.

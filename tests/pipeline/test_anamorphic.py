@@ -34,7 +34,9 @@ def resized(frames: UInt8Array, size: tuple[int, ...]) -> UInt8Array:
 
 def squeezed(path: Path, aspect: Fraction, frames: UInt8Array | None = None) -> Path:
     frames = film(12, (RED, lambda t: 160 + t)) if frames is None else frames
-    return written(path, resized(frames, (int(SIZE[0] * min(aspect, 1)), int(SIZE[1] / max(aspect, 1)))), aspect)
+    return written(
+        path, resized(frames, (int(SIZE[0] * min(float(aspect), 1)), int(SIZE[1] / max(float(aspect), 1)))), aspect
+    )
 
 
 def box_of(scene: Scene) -> list[int]:
@@ -49,7 +51,7 @@ def test_people_are_found_in_their_true_shape(aspect: Fraction, workers: Workers
     with analyse(source, networks=ColourNetworks(), workers=workers) as scene:
         assert box_of(scene) == pytest.approx([160, 30, 180, 100], abs=4)
         assert picture_of(scene.tracks[1], scene, source).shape[:2] == pytest.approx((70, 20), abs=8)
-        in_pixels = np.multiply([160, 30], [1 / max(aspect, 1), min(aspect, 1)]).astype(float)
+        in_pixels = np.multiply([160, 30], [1 / max(float(aspect), 1), min(float(aspect), 1)])
         assert next(rows_of(scene)).box[:2] == pytest.approx(in_pixels, abs=4)
 
 
@@ -123,7 +125,7 @@ def test_an_analysis_that_began_in_another_shape_starts_again(tmp_path: Path, mo
 
 @ASPECTS
 def test_imported_boxes_are_in_pixels_of_the_file(aspect: Fraction, tmp_path: Path) -> None:
-    x, y = float(1 / max(aspect, 1)), float(min(aspect, 1))
+    x, y = 1 / max(float(aspect), 1), min(float(aspect), 1)
     (tracks := tmp_path / "tracks.txt").write_text(f"1,1,{160 * x},{30 * y},{20 * x},{70 * y},1,-1,-1,-1\n")
     networks = ColourNetworks(ColourFinder(lambda left: 0))
     with analyse(squeezed(tmp_path / "film.mp4", aspect), tracks=tracks, networks=networks) as scene:
