@@ -72,9 +72,8 @@ def at_full_size(mask: Mask, size: tuple[int, int]) -> Float32Array:
     """The opacity (height, width) of a mask, with a smooth outline. It is 0 or 1: in between, pixels would leak."""
     if mask.shape == size:
         return mask.astype(np.float32)
-    if (
-        narrow := (min(mask.shape[0], size[0]), min(mask.shape[1], size[1]))
-    ) != mask.shape:  # sampling would skip cells
+    narrow = min(mask.shape[0], size[0]), min(mask.shape[1], size[1])
+    if narrow != mask.shape:  # sampling would skip cells
         return at_full_size(cv2.resize(mask.astype(np.float32), narrow[::-1], interpolation=cv2.INTER_AREA) > 0, size)
     smooth: UInt8Array = cv2.blur(mask * np.uint8(255), (3, 3))
     large = cv2.resize(np.maximum(smooth, mask * np.uint8(160)), size[::-1])
