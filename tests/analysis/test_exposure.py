@@ -28,7 +28,7 @@ def test_somebody_who_shows_for_one_dim_frame_is_covered() -> None:
 
 
 def test_a_cut_between_dim_shots_is_found() -> None:
-    frames = film(10) // 5
+    frames = np.concatenate([film(5), film(5, seed=1)]) // 5
     frames[:5, :, :120] -= 10
     frames[5:, :, 120:] -= 10
     assert [each.index for each in scene_of(frames).keyframes() if each.flows is None] == [0, 5]
