@@ -102,6 +102,23 @@ def test_no_hidden_colour_reaches_the_background_of_small_video(size: tuple[int,
     assert np.array_equal(result(60), result(200))
 
 
+def test_no_hidden_colour_reaches_the_background_from_later_frames() -> None:
+    original = film(16, (RED, lambda t: 60 + 4 * t))
+    scene, frames = scene_of(resized(original, (360, 640))), resized(original, (576, 352))
+
+    def result(frames: UInt8Array) -> tuple[UInt8Array, np.ndarray]:
+        (clip,) = clips_of(frames)
+        clips = [replace(clip, frames=imaging.stack([as_planar(each, (0.299, 0.114)) for each in frames]))]
+        filler = make_filler("stand_in", seed=1)
+        method = build_obfuscator(Wanted.of(Where()), filler, Settings(), scene=scene, reread=lambda: iter(clips))
+        (steps,) = method.explain(clips)
+        return np.asarray(steps.filling), np.asarray(steps.original.opacity) > 0
+
+    first, is_covered = result(frames)
+    second, _ = result(np.where(is_covered[..., None], np.array([0, 255, 0], np.uint8), frames))
+    assert np.abs(first.astype(np.int16) - second)[is_covered].max() <= 2
+
+
 def test_a_thin_cover_survives_in_a_narrow_frame() -> None:
     for column in range(100, 108):
         mask = np.zeros((120, 480), bool)

@@ -41,6 +41,7 @@ _SLACK = 0.7  # cells by which a plate may lag behind the camera, so that one at
 _PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which a measurement is rejected
 _ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after which a view is no longer in its place
 _RIM = 3  # cells around those silhouettes
+_BLEED = 4  # stored pixels that a hidden colour reaches, as chroma is coarse, and narrow frames are stretched
 
 
 def canvas_of(frame: Picture, grid: tuple[int, ...]) -> UInt8Array:
@@ -104,7 +105,7 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             matrix = matrix @ _matrix(motion, keyframe.grid)
             if time - last < _STEP:
                 continue
-        view = _background(canvas_of(frame, keyframe.grid), keyframe, following, margin)
+        view = _background(frame, keyframe, following, margin)
         if plate is None or keyframe.flows is None:
             plate, start, last, matrix, is_open = view, time, time, np.eye(3, dtype=np.float32), True
         else:
@@ -114,8 +115,8 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
         yield plate
 
 
-def _background(image: UInt8Array, keyframe: Keyframe, following: Sequence[Keyframe], margin: float) -> UInt8Array:
-    """The plate (H, W, 4) of what is surely background in the image of a keyframe."""
+def _background(frame: Picture, keyframe: Keyframe, following: Sequence[Keyframe], margin: float) -> UInt8Array:
+    """The plate (H, W, 4) of what is surely background in a keyframe."""
     grid, soon = keyframe.grid, [*takewhile(lambda each: each.flows is not None, following)]
     limbs, room = np.zeros(grid, bool), margin * min(grid)
     for each in keyframe.detections:  # they can reach far beyond a silhouette
@@ -125,9 +126,10 @@ def _background(image: UInt8Array, keyframe: Keyframe, following: Sequence[Keyfr
     hidden |= cells_of(keyframe.detections, grid, HEAD, room)  # even a guessed one has a wide margin if hidden alone
     hidden |= cells_of((each for other in soon for each in other.detections), grid, _ALL[:-1])
     close_slivers(hidden, room)
-    hidden = imaging.dilate(hidden, _RIM)
+    hidden = imaging.dilate(hidden, max(_RIM, _BLEED * max(np.divide(grid, frame.shape[:2]))))
     if soon and (flows := soon[0].flows) is not None:  # what passes by is no background
         hidden |= _moving(flows[0], _camera_flow(flows[0], hidden), grid)
+    image = canvas_of(frame, grid)
     return _seen(image, hidden, np.zeros((*image.shape[:2], 4), np.uint8))
 
 
