@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import fields
+from fractions import Fraction
 
+import cv2
 import numpy as np
 import pytest
 
-from motionveil._core.types import BODY_PARTS
+from motionveil._core.types import BODY_PARTS, Clip
+from motionveil.analysis.keyframes import frames_of
 from motionveil.analysis.tuning import Tuning
 from motionveil.rendering.selection import Selection, Where
+from motionveil.scene.motion import on_grid
 
 from ..conftest import clips_of
 from .world import BLUE, BOTTOM, RED, TOP, WIDTH, ColourFinder, analyser_of, covered, film, pixels_of, room, scene_of
@@ -65,6 +69,22 @@ def test_a_dissolve_is_covered_from_its_first_frame() -> None:
     cover = covered(frames, scene_of(frames, ColourFinder(saturation=150)))
     assert cover[share.ravel() > 0, TOP:BOTTOM, 100 : 100 + WIDTH].all()
     assert not cover[0].any()
+
+
+def test_a_slow_pan_is_no_dissolve() -> None:
+    world = cv2.resize(np.random.default_rng(0).integers(0, 256, (20, 40), np.uint8), (300, 120), interpolation=2)
+    views = [cv2.warpAffine(world, np.array([[1, 0, -0.5 * t], [0, 1, 0]]), (240, 120)) for t in range(30)]
+    assert not any(each.is_fading for each in scene_of(np.stack([np.stack(views)] * 3, 3)).keyframes())
+
+
+def test_a_kept_person_does_not_lend_their_number_across_a_cut_between_bars() -> None:
+    rooms = [cv2.resize(np.random.default_rng(n).integers(60, 200, (6, 12), np.uint8), (240, 120)) for n in (0, 1)]
+    frames = film(30, (RED, lambda t: 100))
+    frames = np.where(pixels_of(frames, RED)[..., None], frames, np.repeat(rooms, 15, 0)[..., None])
+    frames = np.pad(frames, ((0, 0), (30, 30), (0, 0), (0, 0)))
+    cover, person = covered(frames, scene_of(frames), keep_people=[1]), pixels_of(frames, RED)
+    assert not cover[:10][person[:10]].any()
+    assert cover[15:][person[15:]].all()
 
 
 def test_nothing_is_carried_between_the_frames_of_a_time_lapse() -> None:
@@ -175,3 +195,11 @@ def test_a_stream_is_covered_like_a_file_and_read_little_ahead() -> None:
     cover = np.concatenate([next(opacities) for _ in range(70)]) > 0
     assert cover[pixels_of(frames[:70], RED)].all()
     assert next(clips).start <= 70 + 50
+
+
+def test_at_a_high_frame_rate_slow_motion_is_not_rounded_away() -> None:
+    world = cv2.resize(np.random.default_rng(0).integers(0, 256, (20, 40, 3), np.uint8), (300, 120), interpolation=2)
+    views = [cv2.warpAffine(world, np.array([[1, 0, -t / 8], [0, 1, 0]]), (240, 120)) for t in range(41)]
+    clip = Clip(np.stack(views), 0, tuple(Fraction(t, 240) for t in range(41)))
+    flows = [each.flow for each in frames_of([clip], Tuning()) if each.flow is not None]
+    assert np.median(on_grid(np.sum(flows, 0), (120, 240))[..., 0]) == pytest.approx(5, abs=1)

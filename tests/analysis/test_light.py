@@ -30,6 +30,13 @@ def test_a_sleeper_who_is_missed_stays_covered(lit: slice) -> None:
     assert covered(shown, scene)[pixels_of(frames, RED)].all()
 
 
+@pytest.mark.parametrize("lit", [np.s_[30:31], np.s_[30:]], ids=["flash", "lamp"])
+def test_in_the_dark_a_few_levels_are_a_change_of_light(lit: slice) -> None:
+    shown = (frames := film(70, (RED, lambda t: 100))) // 5
+    shown[lit, 60:] += 10
+    assert covered(shown, scene_of(shown, seen_until(2)))[pixels_of(frames, RED)].all()
+
+
 def test_a_walker_keeps_their_number_through_flashes() -> None:
     frames = film(40, (RED, lambda t: 60 + 2 * t))
     scene = scene_of(shown := dim(frames, np.s_[8::12]))

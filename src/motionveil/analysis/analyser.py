@@ -13,7 +13,6 @@ import numpy as np
 from .. import imaging
 from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, UInt8Array, VideoInfo
-from ..flow import is_relit
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
 from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, united, whole
@@ -182,7 +181,7 @@ class Analyser:
                 expected = warped(last.frame.picture, backwards)
                 missed = imaging.differs(look.frame.picture, expected, self.tuning.changed_level)
                 keyframe = Keyframe(look.frame.index, times, flows, changed, look.detections, is_fading, missed)
-                yield tracked(replace(keyframe, is_relit=is_relit(last.frame.image, look.frame.image)), look.frame)
+                yield tracked(replace(keyframe, is_relit=look.frame.is_relit_since(last.frame)), look.frame)
                 last = look
 
     def _followed(self, look: _Look, before: _Look, steps: Sequence[Frame]) -> _Look:

@@ -14,7 +14,7 @@ import numpy as np
 from .. import imaging
 from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
-from ..flow import DISFlow, camera_motion, with_motion
+from ..flow import DISFlow, camera_motion, is_relit, with_motion
 from ..imaging import differs
 from ..scene.keypoints import ANKLE, VISIBLE, WRIST, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import FLOW_STEPS, on_grid, warped
@@ -27,6 +27,7 @@ from .tuning import Tuning
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
 _FADE = 5  # frames over which a slow dissolve is measured, in each direction
 _SWING, _REACH = 1.0, 14  # upper arms by which a limb that swings moves, and their least length in cells
+_HIGH_RATE = 75  # frames per second
 _MAX_STRETCH = 32  # frames, which bounds the memory at any frame rate
 
 Neighbour = tuple[UInt8Array, UInt8Array, Float32Array]  # a `Frame.picture`, its `owners_of`, and the flow to it
@@ -93,10 +94,23 @@ class Frame:
         """`bright` with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
         return self.exposure.brightened(self.clear) if self.exposure.saturation < 1 else None
 
+    def is_relit_since(self, before: Frame) -> bool:
+        """Whether the light has changed. In dim video a few levels are enough, as `changes` sees them amplified."""
+        images, dimmer = (before.image, self.image), max(before.exposure, self.exposure)
+        return is_relit(*images) or (dimmer.gain > 1 and is_relit(*map(dimmer.brightened, images)))
+
+
+class _Recent(NamedTuple):
+    """A frame as a small grey picture, and the sum (h, w, 2) of the flows since its shot began."""
+
+    time: float
+    grey: UInt8Array
+    way: np.ndarray
+
 
 def frames_of(clips: Iterable[Clip], tuning: Tuning, fences: FenceFinder | None = None) -> Iterator[Frame]:
     """Yield the frames of clips with their motion, which is rounded as a scene stores it."""
-    recent = deque[UInt8Array](maxlen=2 * _FADE + 1)
+    recent = deque[_Recent](maxlen=2 * _FADE + 1)
     originals, copies = fork(clips)
     exposed, pairs = fork(well_exposed(copies))
     moving = with_motion((each for each, _ in pairs), DISFlow(short_side=144, refinements=1))
@@ -104,30 +118,49 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning, fences: FenceFinder | None 
         grid = grid_of(*clip.frames.shape[1:3])
         coarse = -(-grid[0] // _FLOW_CELL), -(-grid[1] // _FLOW_CELL)
         for index, (image, flow) in enumerate(zip(original.frames, clip.flow_to_previous or (), strict=True)):
-            picture, motion = _picture(image, grid), None
+            picture, motion, way = _picture(image, grid), None, np.zeros((*coarse, 2))
+            time = float(clip.pts[index])
             if flow is None:
                 recent.clear()
             else:
-                steps = np.rint(imaging.resize_flow(flow, coarse) * FLOW_STEPS)
-                motion = np.asarray(steps / FLOW_STEPS, np.float32)
-            recent.append(imaging.resize_image(cv2.extractChannel(picture, 0), (2 * coarse[0], 2 * coarse[1])))
+                way = recent[-1].way + imaging.resize_flow(flow, coarse)
+                motion = _rounded(recent[-1].way, way, time - recent[-1].time)
+            grey = imaging.resize_image(cv2.extractChannel(picture, 0), (2 * coarse[0], 2 * coarse[1]))
+            recent.append(_Recent(time, grey, way))
             triples = ((recent[-1 - 2 * n], recent[-1 - n], recent[-1]) for n in (1, _FADE) if len(recent) > 2 * n)
             is_fading = any(_is_mix(*triple, tuning) for triple in triples)
             if (exposure := exposures[index]).gain > 1:  # only now, as the gain would undo a fade
                 picture = _picture(clip.frames[index], grid)
-            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, motion, is_fading, exposure, fences)
+            yield Frame(clip.start + index, time, image, picture, motion, is_fading, exposure, fences)
+
+
+def _rounded(before: np.ndarray, now: np.ndarray, seconds: float) -> Float32Array:
+    """The flow between two values of `_Recent.way`, in whole steps.
+
+    At high frame rates, slow motion would be rounded away in each frame, so the remainder carries over. That takes
+    several times the space.
+    """
+    first, last = before * FLOW_STEPS, now * FLOW_STEPS
+    steps = np.rint(last) - np.rint(first) if seconds < 1 / _HIGH_RATE else np.rint(last - first)
+    return np.asarray(steps / FLOW_STEPS, np.float32)
 
 
 def _picture(image: Picture, grid: tuple[int, int]) -> UInt8Array:
     return np.asarray(cv2.cvtColor(imaging.resize_image(image, grid), cv2.COLOR_RGB2YCrCb))
 
 
-def _is_mix(first: UInt8Array, middle: UInt8Array, last: UInt8Array, tuning: Tuning) -> bool:
-    """Whether much of a picture (h, w) changes, and is halfway there in the middle, as in a dissolve."""
-    changed = differs(last, first, tuning.changed_level // 3)
-    step = last.astype(np.float32) - first
-    is_halfway = np.abs(middle - (first + step / 2)) < np.abs(step) / 5
-    return bool(changed.mean() >= tuning.fading_share and is_halfway[changed].mean() >= tuning.fading_purity)
+def _is_mix(first: _Recent, middle: _Recent, last: _Recent, tuning: Tuning) -> bool:
+    """Whether much of a picture changes, and is halfway there in the middle, as in a dissolve.
+
+    That holds in a slow pan too, but there flow explains most of the change.
+    """
+    changed = differs(last.grey, first.grey, tuning.changed_level // 3)
+    step = last.grey.astype(np.float32) - first.grey
+    is_halfway = np.abs(middle.grey - (first.grey + step / 2)) < np.abs(step) / 5
+    if changed.mean() < tuning.fading_share or is_halfway[changed].mean() < tuning.fading_purity:
+        return False
+    rest = cv2.absdiff(last.grey, warped(first.grey, (last.way - first.way).astype(np.float32)))
+    return bool(rest[changed].mean() > np.abs(step[changed]).mean() / 2)
 
 
 def stretches_of(frames: Iterable[Frame], tuning: Tuning) -> Iterator[list[Frame]]:

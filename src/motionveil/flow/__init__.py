@@ -2,7 +2,8 @@
 
 from collections.abc import Callable
 
-from .motion import DISFlow, FlowEstimator, camera_motion, is_relit, with_motion
+from .cuts import is_relit
+from .motion import DISFlow, FlowEstimator, camera_motion, with_motion
 from .raft import RAFTFlow
 
 FLOW_ESTIMATORS: dict[str, Callable[..., FlowEstimator]] = {

@@ -1,4 +1,4 @@
-"""Motion of a stream: optical flow between frames, scene cuts, and the motion of the camera.
+"""Motion of a stream: optical flow between the frames of each shot, and the motion of the camera.
 
 Includes the estimator that needs no weights: OpenCV's dense inverse search.
 """
@@ -13,12 +13,8 @@ import numpy as np
 from .. import imaging
 from .._core.errors import OptionError
 from .._core.types import Clip, Float32Array, Picture, UInt8Array
+from .cuts import Transition, thumbnail_of, transition_between
 
-_SIGNATURE_SIZE = (36, 48)
-_BLANK = 3.0  # standard deviation in grey levels below which a frame is blank
-_PAN, _SAME_VIEW = 6, 0.9  # the largest shift between two signatures in their pixels, and their least correlation then
-_SAME_CORNERS = 0.45  # least correlation of the corners of one view in two lights; cuts reach about 0.35
-_LIT_LEVEL, _LIT_SHARE = 14, 0.35  # grey levels by which, and the share of a frame in which, its light then differs
 _MARGIN = 0.02  # distance from hidden regions at which the background begins, relative to the short side
 _SAMPLES, _MIN_SAMPLES = 600, 20  # target and minimum sample counts for fitting camera motion
 _AT_REST = 0.1  # motion in pixels of the flow below which the camera counts as static
@@ -55,54 +51,6 @@ class FlowEstimator(Protocol):
         return self.between(self.prepare(source), self.prepare(target))
 
 
-def _signature(frame: Picture) -> Float32Array:
-    """A small, smoothed luma image to compare whole frames, (36, 48) float32."""
-    return imaging.smooth(np.asarray(imaging.resize_grey(frame, _SIGNATURE_SIZE), np.float32), 1.0)
-
-
-def _is_cut(before: Float32Array, now: Float32Array) -> bool:
-    """Whether there is a cut between two frames: they differ strongly, by more than their light or a pan."""
-    if np.abs(before - now).mean() < 12.0:
-        return False
-    a, b = before - before.mean(), now - now.mean()
-    scale = float(np.sqrt((a * a).sum() * (b * b).sum()))
-    return scale == 0 or (float((a * b).sum()) / scale < 0.6 and not _is_pan(a, b) and not _have_same_corners(a, b))
-
-
-def is_relit(before: Picture, now: Picture) -> bool:
-    """Whether two frames (H, W, 3) uint8 RGB show one view, a large part of which is brighter or darker."""
-    return _is_relit(_signature(before), _signature(now))
-
-
-def _is_relit(one: Float32Array, two: Float32Array) -> bool:
-    # Where things move, differences of both signs lie side by side, and cancel.
-    if (abs(imaging.smooth(one - two, 3.0)) > _LIT_LEVEL).mean() <= _LIT_SHARE:
-        return False
-    return bool(min(one.std(), two.std()) < _BLANK) or _have_same_corners(one, two)  # a blank frame may be any view
-
-
-def _have_same_corners(before: Float32Array, now: Float32Array) -> bool:
-    """Whether two signatures have the same corners. A lamp lights only a part, as does a flash with a rolling shutter.
-
-    The mixed derivative is blind to the edge of such a band, and to black bars. Two shots can share captions or a
-    border, so their middles must agree as well.
-    """
-    corners = [np.asarray(cv2.Sobel(each, -1, 1, 1), np.float32) for each in (before, now)]
-    one, two = (each / np.sqrt(imaging.smooth(each**2, 2.0) + 1) for each in corners)
-    middle = tuple(slice(side // 4, -side // 4) for side in one.shape)
-    pairs = (one, two), (one[middle], two[middle])
-    return all((a * b).sum() > _SAME_CORNERS * np.linalg.norm(a) * np.linalg.norm(b) for a, b in pairs)
-
-
-def _is_pan(before: Float32Array, now: Float32Array) -> bool:
-    """Whether the middle of each of two signatures is found in the other. A plain middle would be found anywhere."""
-    pairs = ((one, two[_PAN:-_PAN, _PAN:-_PAN]) for one, two in ((before, now), (now, before)))
-    return all(
-        middle.std() >= _BLANK and cv2.matchTemplate(other, middle, cv2.TM_CCOEFF_NORMED).max() > _SAME_VIEW
-        for other, middle in pairs
-    )
-
-
 def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Clip]:
     """Set `flow_to_previous` of clips; None at the first frame and after cuts. Clips that have flow are unchanged.
 
@@ -119,22 +67,23 @@ def with_motion(clips: Iterable[Clip], estimator: FlowEstimator) -> Iterator[Cli
     """
     previous: Any = None
     last: Any = None
-    before: Float32Array | None = None
+    before: UInt8Array | None = None
     for clip in clips:
         if clip.flow_to_previous is not None:
             yield clip
             continue
         flows: list[Float32Array | None] = []
         for frame in clip.frames:
-            now = _signature(frame)
-            if before is not None and now.std() < _BLANK:
+            now = thumbnail_of(frame)
+            transition = Transition.CUT if before is None else transition_between(before, now)
+            if transition is Transition.BLANK:
                 # Blank frames and flashes do not start a scene; their flow is zero.
                 flows.append(np.zeros((1, 1, 2), np.float32))
                 continue
             prepared = estimator.prepare(frame)
-            if before is None or _is_cut(before, now):
+            if transition is Transition.CUT:
                 flows.append(None)
-            elif _is_relit(before, now):
+            elif transition is Transition.LIGHT:
                 flows.append(_flow_of_patterns(frame, last, estimator))
             else:
                 flows.append(estimator.between(prepared, previous))
