@@ -54,7 +54,7 @@ def test_an_uncertain_glimpse_within_a_shot_gets_no_figure_but_is_reported(
     (person,) = [*smoothed((numbered(each, {1: track}, Tuning()) for each in keyframes), Tuning())][index].detections
     figure = Subject([person], [1.0]).silhouette((200, 200), [TORSO])
     assert (person.number, figure and figure.number) == (1, number)
-    assert len(doubts_of([track], [(0.0, 0.2)], (200, 200), (200, 200), Tuning())) == (index == 1)
+    assert len(doubts_of([track], [(0.0, 0.2)], (200, 200), np.s_[0:200, 0:200], Tuning())) == (index == 1)
 
 
 def test_somebody_whose_track_splits_at_a_pole_stays_one_figure() -> None:

@@ -92,6 +92,28 @@ class Silhouette(NamedTuple):
     poles: Float32Array | None = None
 
 
+class Inset(NamedTuple):
+    """The picture between black bars: its box in cells, and the rows and columns of the grid of whole frames."""
+
+    left: int
+    top: int
+    right: int
+    bottom: int
+    rows: int
+    columns: int
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """Its own rows and columns."""
+        return self.bottom - self.top, self.right - self.left
+
+    def slices_in(self, size: tuple[int, ...]) -> tuple[slice, slice]:
+        """Its index in a whole frame of any (height, width), with the pixels that it covers only in part."""
+        sides = (self.top, self.bottom, size[0], self.rows), (self.left, self.right, size[1], self.columns)
+        rows, columns = (slice(start * new // old, -(-stop * new // old)) for start, stop, new, old in sides)
+        return rows, columns
+
+
 @dataclass(frozen=True, eq=False, repr=False)
 class Clip:
     """Consecutive frames of a video: the unit of streaming. Results never depend on how a video is divided into clips.
@@ -109,6 +131,7 @@ class Clip:
         plates: For each frame that begins a shot, its background from later frames, see `future_plates`.
         kept: (T, H, W), 1 on objects that stay visible in front of people, and so are no background.
         things: (T, H, W), the opacity of what is hidden apart from people: text, objects, areas. None if nothing is.
+        inset: Where the picture is, if the scene says that it has black bars.
 
     Raises:
         OptionError: If the frames have the wrong shape or dtype, or their count does not match `pts`.
@@ -124,6 +147,7 @@ class Clip:
     plates: tuple[UInt8Array | None, ...] | None = None
     kept: Float32Array | None = None
     things: Float32Array | None = None
+    inset: Inset | None = None
 
     def __post_init__(self) -> None:
         if len(self.frames.shape) != 4 or self.frames.shape[3] != 3 or self.frames.dtype != np.uint8:

@@ -12,10 +12,11 @@ import numpy as np
 
 from .. import imaging
 from .._core.concurrency import fork
-from .._core.types import Clip, Float32Array, Mask, UInt8Array, VideoInfo
+from .._core.types import Clip, Float32Array, Inset, Mask, UInt8Array, VideoInfo
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
-from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, union, united, whole
+from ..scene.placement import placed, placed_box
+from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, slices, union, united, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
@@ -84,6 +85,7 @@ class Analyser:
         every: The largest distance between keyframes, in frames.
         wraps: Whether the left and the right edge of the frames meet, as in 360° video.
         stretch: The width / height of their pixels. Networks and rules need square ones, and the grid has square cells.
+        inset: The part of the frames to look at, see `Description.inset`.
     """
 
     people: PeopleFinder | None
@@ -95,6 +97,7 @@ class Analyser:
     every: int = 1_000
     wraps: bool = False
     stretch: float = 1.0
+    inset: Inset | None = None
 
     def for_video(self, info: VideoInfo | None) -> Analyser:
         """A copy for the geometry of a source, if that is known."""
@@ -117,11 +120,15 @@ class Analyser:
             yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
 
     def _frames(self, clips: Iterable[Clip]) -> Iterator[Frame]:
-        square = clips if self.stretch == 1 else map(self._with_square_pixels, clips)
-        return frames_of(square, self.tuning, self.people.fences if self.people else None)
+        pictures = clips if self.stretch == 1 and self.inset is None else map(self._pictures, clips)
+        return frames_of(pictures, self.tuning, self.people.fences if self.people else None)
 
-    def _with_square_pixels(self, clip: Clip) -> Clip:
-        return replace(clip, frames=imaging.stack([imaging.with_square_pixels(x, self.stretch) for x in clip.frames]))
+    def _pictures(self, clip: Clip) -> Clip:
+        """A clip with square pixels, and without its bars."""
+        frames = [imaging.with_square_pixels(each, self.stretch) for each in clip.frames]
+        if self.inset is not None:
+            frames = [np.ascontiguousarray(each[self.inset.slices_in(each.shape)]) for each in frames]
+        return replace(clip, frames=imaging.stack(frames))
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
         stretches = stretches_of(frames, self.tuning)
@@ -313,7 +320,7 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
         grid = keyframe.grid
     summaries, size = resolve(summaries, tuning), (scene.description.height, scene.description.width)
-    fragments = {key for key, each in summaries.items() if not each.number}
+    fragments, inset = {key for key, each in summaries.items() if not each.number}, scene.description.inset
 
     def returns(track: int, time: float) -> bool:
         return gap_at(time, summaries[track], replace(tuning, join_seconds=tuning.gap_seconds)) is not None
@@ -323,13 +330,14 @@ def refine(scene: Scene, tuning: Tuning) -> None:
     parting = separated(scene.keyframes(backwards=True), tuning, vague, returns, backwards=True)
     forwards = carried(scene.keyframes(), summaries, tuning)
     backwards = carried(scene.keyframes(backwards=True), summaries, tuning, backwards=True)
-    results: dict[str, Sequence[Any]] = {
-        "tracks": [*tracks_of(summaries, tuning).values()],
-        "doubts": doubts_of(summaries.values(), shots, grid, size, tuning),
-        "shots": [start for start, _ in shots],
-    }
     with_numbers = (numbered(each, summaries, tuning) for each in backwards)
-    scene.finish([meeting, parting, forwards, with_numbers, smoothed(scene.keyframes(), tuning)], results)
+    tracks, final = [*tracks_of(summaries, tuning).values()], smoothed(scene.keyframes(), tuning)
+    if inset is not None:
+        tracks = [replace(x, best=x.best._replace(box=placed_box(x.best.box, grid, inset))) for x in tracks]
+        final = (placed(each, inset) for each in final)
+    doubts = doubts_of(summaries.values(), shots, grid, inset.slices_in(size) if inset else slices(whole(size)), tuning)
+    results: dict[str, Sequence[Any]] = {"tracks": tracks, "doubts": doubts, "shots": [start for start, _ in shots]}
+    scene.finish([meeting, parting, forwards, with_numbers, final], results)
 
 
 def _flows(frames: Iterable[Frame]) -> Float32Array:

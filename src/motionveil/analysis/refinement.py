@@ -320,14 +320,15 @@ def doubts_of(
     summaries: Iterable[Summary],
     shots: Sequence[tuple[float, float]],
     grid: tuple[int, int],
-    size: tuple[int, int],
+    picture: tuple[slice, slice],
     tuning: Tuning,
 ) -> list[Doubt]:
     """The moments at which somebody appears or vanishes in the middle of the picture, the largest people first.
 
     Those who step out from behind somebody else, or behind them, do not count. shots: the first and last time of each.
-    size: the (height, width) of the frames.
+    picture: the rows and columns of the frames that the grid spans.
     """
+    size, origin = [each.stop - each.start for each in picture], [picture[1].start, picture[0].start] * 2
     boundaries, scale = {time for shot in shots for time in shot}, np.tile(np.divide(size, grid)[::-1], 2)
     doubts = []
     for person in (each for each in dict.fromkeys(summaries) if each.number):
@@ -337,7 +338,7 @@ def doubts_of(
             is_inside = (abs(centre_of(box) / grid[::-1] - 0.5) < 0.5 - tuning.border).all()
             is_behind = time in person.occluded or time in person.contacts.values()
             if is_inside and time not in boundaries and not is_behind:
-                left, top, right, bottom = np.rint(box * scale).astype(int).tolist()
+                left, top, right, bottom = np.rint(scale * box + origin).astype(int).tolist()
                 place = left, top, right - left, bottom - top
                 doubts.append(Doubt(time, place, f"person {person.number} {event}", person.number))
     return sorted(doubts, key=lambda doubt: -doubt.box[2] * doubt.box[3])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 
 import cv2
 import numpy as np
@@ -59,14 +60,14 @@ class StandIn:
         plate, in_order, outfits, draw = CleanPlate(), DepthOrder(), self._outfits(), self._painter()
         afterimages = Afterimages()
         for clip in clips:
-            pictures = []
+            pictures, filled = [], plate if clip.inset is None else partial(plate.within, clip.inset)
             for index, (frame, opacity, what, flow) in enumerate(clip.per_frame()):
                 people = in_order(clip.people[index] if clip.people else (), time := float(clip.pts[index]))
                 front = opacity if clip.kept is None else np.maximum(opacity, clip.kept[index])
                 hidden = _on_grid(front, grid_of(*opacity.shape) if what is None else what.shape)
                 labels = hidden * np.uint8(Part.OTHER) if what is None else what
                 canvas = canvas_of(frame, hidden.shape)
-                picture = plate(canvas, hidden, flow, clip.plates[index] if clip.plates else None, labels)
+                picture = filled(canvas, hidden, flow, clip.plates[index] if clip.plates else None, labels)
                 if (things := (labels == Part.OTHER) | (labels == Part.OBJECT)).any():
                     picture[imaging.resize_map(imaging.dilate(things, _RIM).view(np.uint8), picture.shape) > 0] = _THING
                 dressed = [(each, _outfit_of(each, outfits)) for each in people]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from importlib.metadata import version
@@ -12,11 +12,14 @@ from pathlib import Path
 
 from .._core.atomic_files import check_folder, check_replaceable, locked, move_into_place, remove
 from .._core.errors import InputError, OptionError, OutputError
+from .._core.types import Clip, Inset, Picture
 from ..analysis.analyser import refine
+from ..analysis.bars import inset_of
 from ..analysis.sources import Annotated
+from ..imaging import square_size
 from ..rendering.selection import Where
 from ..scene.exchange import read_tracks
-from ..scene.scene import OBJECT, PERSON
+from ..scene.scene import OBJECT, PERSON, grid_of
 from ..scene.storage import Description, Scene
 from ..selective.templates import TemplateLibrary
 from ..settings import OF_RENDERING, Settings
@@ -24,10 +27,11 @@ from ..video import can_reread, file_of, images_in, images_matching, is_pattern,
 from .manifest import file_digest, plain
 from .methods import Wanted, where_in
 from .networks import Networks
-from .runner import OnProgress, Run, Window
+from .runner import OnProgress, Progress, Run, Window
 from .stretches import Workers, record, record_side_by_side
 
 UNFINISHED = ".unfinished"  # appended to the name of a scene until it is complete
+_BARS = 0.02  # share of the time that the search for bars takes, if there are any
 
 
 def analyse(
@@ -142,7 +146,12 @@ class Analysis:
                 "version": version("motionveil"),
             }
             description = Description(
-                film_digest(self.source), info.width, info.height, self.wanted.labels, plain(made_with)
+                film_digest(self.source),
+                info.width,
+                info.height,
+                self.wanted.labels,
+                plain(made_with),
+                self._inset(run),
             )
             scene = on_error.enter_context(Scene.begin(description, path))
             with run.stages:
@@ -158,6 +167,19 @@ class Analysis:
             run.source_file.check()
             on_error.pop_all()
         return scene
+
+    def _inset(self, run: Run) -> Inset | None:
+        """The picture between black bars. This takes a pass of its own, which ends at the first frame without any."""
+        if self.tracks is not None or run.info.is_spherical:  # they refer to whole frames
+            return None
+
+        def frames(clips: Iterable[Clip]) -> Iterator[Picture]:
+            for clip in clips:
+                yield from clip.frames
+                run.share_progress(_BARS)(Progress(clip.start + len(clip), run.total, 0.0))
+
+        with self.window.open(self.source, planar=True) as reader:
+            return inset_of(frames(reader), grid_of(*square_size((run.info.height, run.info.width), run.info.stretch)))
 
 
 def film_digest(source: str | Path | int) -> str | None:

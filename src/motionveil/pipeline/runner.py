@@ -148,14 +148,18 @@ class Run:
         """The greatest index that a frame of the whole source can have; None if its length is unknown."""
         return None if self.info.duration is None else ceil(self.info.duration * self.info.frame_rate)
 
+    @property
+    def total(self) -> int | None:
+        """See `Progress.total`."""
+        info = self.info
+        if info.num_frames is None and info.duration is not None and not info.is_live:
+            return round((info.duration - info.start) * info.frame_rate)
+        return info.num_frames
+
     def advance(self, num_frames: int) -> None:
         """Count frames that were processed, and report progress."""
         self.done += num_frames
-        if self._on_progress is not None:
-            info, total = self.info, self.info.num_frames
-            if total is None and info.duration is not None and not info.is_live:
-                total = round((info.duration - info.start) * info.frame_rate)
-            self._report(self._first_share * (total or self.done) + (1 - self._first_share) * self.done, total)
+        self._report(self._first_share * (self.total or self.done) + (1 - self._first_share) * self.done, self.total)
 
     def share_progress(self, share: float) -> OnProgress:
         """Give a share of the progress, from 0 to 1, to an earlier pass. Returns what that pass reports to."""

@@ -14,7 +14,7 @@ from math import floor, inf
 from pathlib import Path
 
 from .._core.errors import InputError, NoFramesError
-from .._core.types import Clip, VideoInfo
+from .._core.types import Clip, Inset, VideoInfo
 from .._core.workers import Pool, Workers
 from ..analysis.analyser import Analyser
 from ..analysis.tracking import Tracker
@@ -41,6 +41,7 @@ class _Stretches:
     wanted: Wanted
     settings: Settings
     window: Window
+    inset: Inset | None
 
     @cached_property
     def _analyser(self) -> Analyser:
@@ -50,7 +51,7 @@ class _Stretches:
         """The keyframes of the stretches that begin between two times."""
         try:
             with Run(self.source, replace(self.window, start=span[0] or None), planar=True) as run:
-                analyser = self._analyser.for_video(run.info)
+                analyser = replace(self._analyser.for_video(run.info), inset=self.inset)
                 return [[*map(encoded, analyser.keyframes(each))] for each in _divided(run.reader, span[1])]
         except NoFramesError:
             return []
@@ -62,6 +63,7 @@ def record(analyser: Analyser, clips: Iterable[Clip], scene: Scene) -> Iterator[
     Yields the number of frames that are done.
     """
     done = next((each.index for each in scene.keyframes(backwards=True)), 0)
+    analyser = replace(analyser, inset=scene.description.inset)
     remaining = (_part(clip, max(0, done - clip.start)) for clip in clips if clip.start + len(clip) > done)
     return _joined((map(encoded, analyser.keyframes(each)) for each in _divided(remaining)), scene, analyser.tuning)
 
@@ -79,7 +81,7 @@ def record_side_by_side(
     start = next((each.time - 1e-4 for each in scene.keyframes(backwards=True)), window.start or 0.0)
     ends = (_end_of_stretch(start) + index * _SECONDS for index in count())
     spans = pairwise(chain([start], takewhile(lambda time: time < float(info.duration or 0), ends), [inf]))
-    with closing(Pool(_Stretches(source, wanted, settings, window), workers)) as pool:
+    with closing(Pool(_Stretches(source, wanted, settings, window, scene.description.inset), workers)) as pool:
         yield from _joined(chain.from_iterable(pool.map(spans)), scene, Tuning(hold=settings.hold))
     if next(scene.keyframes(), None) is None:
         raise InputError(f"{source} has no frames in this part; choose an earlier start")

@@ -11,12 +11,13 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import Clip, Float32Array, Mask, Part, Picture, UInt8Array
+from .._core.types import Clip, Float32Array, Inset, Mask, Part, Picture, UInt8Array
 from ..flow import camera_motion
 from ..inpainting import inpainted, inpainted_along_edges
 from ..scene.scene import FRINGE, HEAD, Detection, Keyframe, union
 from .camera import View, largest_shift, rescaled
 from .cover import cells_of, close_slivers, cover_landmarks
+from .letterbox import bars_of
 from .mosaic import Mosaic, transformed
 
 _ALL = range(1, FRINGE + 1)
@@ -79,7 +80,9 @@ def _warped(values: imaging.Map, matrix: Float32Array, grid: tuple[int, ...]) ->
     return transformed(values, rescaled(matrix, grid, values.shape), values.shape)
 
 
-def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float) -> Iterator[UInt8Array]:
+def future_plates(
+    clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: float, inset: Inset | None = None
+) -> Iterator[UInt8Array]:
     """Yield a plate for the first frame of each shot, from the frames that follow it.
 
     margin: around everybody and everything in the keyframes, as a fraction of the short side.
@@ -106,11 +109,13 @@ def future_plates(clips: Iterable[Clip], keyframes: Iterable[Keyframe], margin: 
             if time - last < _STEP:
                 continue
         view = _background(frame, keyframe, following, margin)
+        view[bars_of(inset, view.shape)] = 0
         if plate is None or keyframe.flows is None:
             plate, start, last, matrix, is_open = view, time, time, np.eye(3, dtype=np.float32), True
         else:
             matrix = _add_view(plate, view, matrix, keyframe.grid)
-            last = time if plate[::4, ::4, 3].min() < 255 else np.inf  # a complete plate is yielded at once
+            known = plate[inset.slices_in(plate.shape) if inset else ...][::4, ::4, 3]
+            last = time if known.min() < 255 else np.inf  # a complete plate is yielded at once
     if is_open and plate is not None:
         yield plate
 
@@ -180,6 +185,26 @@ class CleanPlate:
         self._free = np.zeros((1, 1), np.uint8)  # by cell, in frames
         self._drift = np.zeros((1, 1), np.float32)  # by cell, the guessed motion since it was last seen, in cells
         self._speed = 0.0  # of the camera in the last frame, in cells
+
+    def within(
+        self,
+        inset: Inset,
+        image: UInt8Array,
+        hidden: Mask,
+        flow: Float32Array | None,
+        future: UInt8Array | None,
+        what: UInt8Array,
+    ) -> UInt8Array:
+        """Like a call, for a picture between bars. Their black would spread into it, and move with the camera."""
+
+        def own(values: imaging.Map) -> imaging.Map:
+            return values[inset.slices_in(values.shape)].copy()
+
+        hidden = imaging.dilate(own(hidden), 1)  # cells and pixels are cut at slightly different places
+        flow, future = None if flow is None else own(flow), None if future is None else own(future)
+        filled = np.zeros_like(image)
+        filled[inset.slices_in(image.shape)] = self(own(image), hidden, flow, future, own(what))
+        return filled
 
     def __call__(
         self, image: UInt8Array, hidden: Mask, flow: Float32Array | None, future: UInt8Array | None, what: UInt8Array

@@ -5,14 +5,24 @@ from __future__ import annotations
 import numpy as np
 
 from .. import imaging
-from .._core.types import Mask, UInt8Array
+from .._core.types import Inset, Mask, UInt8Array
 
 _BLACK, _EDGE = 14, 3  # the brightest level of a bar, and the width of its edge in pixels
 _STEP = 8  # between the pixels of a row that are looked at
 
 
+def bars_of(inset: Inset | None, size: tuple[int, ...]) -> Mask:
+    """The mask (height, width) of the bars that a whole video has."""
+    bars = np.full(size[:2], inset is not None)
+    bars[inset.slices_in(size) if inset else ...] = False
+    return bars
+
+
 def restore_bars(picture: UInt8Array, frame: UInt8Array, hidden: Mask) -> None:
-    """Continue the bars of a frame (H, W, 3) through its hidden cells (rows, columns), in a picture of its size."""
+    """Continue the bars of a frame (H, W, 3) through its hidden cells (rows, columns), in a picture of its size.
+
+    This is for those that no `Inset` describes: they may last for only some shots, or have subtitles.
+    """
     visible = imaging.resize_map((~hidden).view(np.uint8), frame.shape).view(bool)
     for axis in (0, 1):
         pixels, known = frame.swapaxes(0, axis)[:, ::_STEP], visible.swapaxes(0, axis)[:, ::_STEP]

@@ -15,7 +15,7 @@ import numpy as np
 from .. import imaging
 from .._core.concurrency import fork
 from .._core.errors import InputError, OptionError
-from .._core.types import BODY_PARTS, Clip, Float32Array, Mask, Part, Region, Silhouette, UInt8Array
+from .._core.types import BODY_PARTS, Clip, Float32Array, Inset, Mask, Part, Region, Silhouette, UInt8Array
 from ..scene.frames import SceneFrame, Subject, frame_at, scene_frames
 from ..scene.motion import grown
 from ..scene.scene import AREA, FRINGE, HEAD, MANUAL, OBJECT, PERSON, SIGNS, Detection, Keyframe, Track, slices
@@ -23,6 +23,7 @@ from ..scene.storage import Scene
 from .areas import Shape
 from .background import future_plates
 from .cover import at_full_size, cells_of, close_slivers, cover_landmarks, feather
+from .letterbox import bars_of
 from .mask_video import MaskVideo
 from .necks import with_head_on_shoulders
 from .objects import FLASH, protected, with_visible_things
@@ -203,7 +204,7 @@ class Selection:
         # Only the scene says what is hidden in frames to come.
         if self.reread is None or self.scene is None or self.live or self.saliency or where.areas or where.masks:
             return lambda flow: None
-        plates = future_plates(self.reread(), self.scene.keyframes(), self.margin)
+        plates = future_plates(self.reread(), self.scene.keyframes(), self.margin, self._inset)
 
         def plate(flow: Float32Array | None) -> UInt8Array | None:
             nonlocal is_first
@@ -223,8 +224,12 @@ class Selection:
             return np.asarray(imaging.stack([at_full_size(mask, size) for mask in masks]))
 
         flows = clip.flow_to_previous or tuple(frame.flow for frame in frames)
-        clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows)
+        clip = replace(clip, opacity=full(covered), what=what, people=people, flow_to_previous=flows, inset=self._inset)
         return clip, [1 - full([~mask for mask in kept])] if self.where.keeps_people else []
+
+    @property
+    def _inset(self) -> Inset | None:
+        return None if self.scene is None else self.scene.description.inset
 
     @property
     def _shows_held(self) -> bool:
@@ -288,6 +293,7 @@ class Selection:
             cover_landmarks(covered, each)
         if len(parts) == len(BODY_PARTS):
             close_slivers(covered, margin)
+        covered &= ~bars_of(self._inset, grid)
         for each in silhouettes:
             cv2.copyTo(_PARTS.take(each.parts), (each.shares > 0.5).view(np.uint8), what[slices(each.box)])
         for label, cells in self._things(hidden, grid):

@@ -26,7 +26,7 @@ from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
 from .._core.errors import InputError, OutputError
-from .._core.types import Mask, UInt8Array
+from .._core.types import Inset, Mask, UInt8Array
 from .edits import Edit, edited, edited_doubts, edited_tracks
 from .keypoints import KEYPOINTS, Head
 from .motion import FLOW_STEPS
@@ -77,6 +77,7 @@ class Description:
         height: The same.
         labels: What was looked for, see `Detection.label`, each with the digest of its template, if any.
         settings: All else that determines the result, as JSON-serialisable data.
+        inset: The picture, if it has black bars. Until a scene is complete, its keyframes show only that.
     """
 
     film: str | None
@@ -84,6 +85,7 @@ class Description:
     height: int
     labels: Mapping[str, str]
     settings: Mapping[str, Any] = field(default_factory=dict)
+    inset: Inset | None = None
 
 
 class Scene:
@@ -173,7 +175,8 @@ class Scene:
         # Views and triggers would be code.
         if application != _APPLICATION or {*database.execute("SELECT sql FROM sqlite_master")} != {*zip(_TABLES)}:
             raise ValueError
-        scene.description = Description(**scene._record("description"))
+        record = scene._record("description")
+        scene.description = Description(**{**record, "inset": record.get("inset") and Inset(*record["inset"])})
         return scene
 
     def keyframes(self, start: float | None = None, *, backwards: bool = False) -> Iterator[Keyframe]:
