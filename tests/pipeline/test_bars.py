@@ -14,10 +14,12 @@ from motionveil.analysis.bars import inset_of
 from motionveil.fillers import make_filler
 from motionveil.pipeline.methods import Wanted, build_obfuscator
 from motionveil.pipeline.runner import Progress
+from motionveil.rendering.letterbox import bars_of
+from motionveil.scene.edits import Edit
 from motionveil.scene.placement import placed
 from motionveil.scene.scene import FRINGE, Detection, Keyframe, whole
 
-from ..analysis.world import RED, SIZE, TOP, ColourFinder, ColourNetworks, film, pixels_of, written
+from ..analysis.world import RED, SIZE, TOP, ColourFinder, ColourNetworks, covered, film, pixels_of, written
 from ..conftest import clips_of
 from .test_obfuscation import read
 
@@ -52,6 +54,27 @@ def test_a_lit_stage_has_no_bars() -> None:
     frames[:, np.hypot(*np.ogrid[-45:45, -120:120]) > 35] = 0
     assert inset_of(frames, (90, 240)) is None
     assert inset_of(np.zeros_like(frames), (90, 240)) is None
+
+
+@pytest.mark.parametrize("colour", [(0, 0, 45), (6, 6, 6)], ids=["blue", "grey"])
+def test_the_dark_room_around_a_window_is_no_bar(colour: tuple[int, int, int]) -> None:
+    frames = boxed(walker(), 40, 60)
+    frames[:, 10:160, 20:40] = colour  # somebody who shows if the video is brightened
+    inset = inset_of(frames, (170, 360))
+    assert inset is None or not bars_of(inset, (170, 360))[10:160, 20:40].any()
+
+
+def test_ringing_is_part_of_a_bar(rng: np.random.Generator) -> None:
+    frames = boxed(walker(), 20, 0)
+    frames[:, 8:20] = rng.integers(0, 12, (12, 12, 240, 1)) * (rng.random((12, 12, 240, 1)) < 0.4)
+    assert inset_of(frames, (130, 240)) == (0, 20, 240, 110, 130, 240)
+
+
+def test_whoever_a_user_adds_in_a_bar_is_covered(tmp_path: Path) -> None:
+    with analyse(written(tmp_path / "film.mkv", frames := boxed(walker(), 20, 40)), networks=ColourNetworks()) as scene:
+        added = Detection(5, 30, np.full((40, 20), 8, np.uint8), 1, track=9, number=2)
+        scene.edit(Edit("draw", 9, number=2), {each.index: added for each in scene.keyframes()})
+        assert covered(frames, scene)[:, 30:70, 5:25].all()
 
 
 def test_a_video_without_bars_is_read_no_further_than_its_first_frame() -> None:

@@ -197,7 +197,7 @@ class CleanPlate:
     ) -> UInt8Array:
         """Like a call, for a picture between bars. Their black would spread into it, and move with the camera."""
 
-        def own(values: imaging.Map) -> imaging.Map:
+        def own(values: np.ndarray) -> np.ndarray:
             return values[inset.slices_in(values.shape)].copy()
 
         hidden = imaging.dilate(own(hidden), 1)  # cells and pixels are cut at slightly different places

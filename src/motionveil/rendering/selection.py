@@ -229,7 +229,10 @@ class Selection:
 
     @property
     def _inset(self) -> Inset | None:
-        return None if self.scene is None else self.scene.description.inset
+        """What people are confined to, unless a user has added somebody: they may have seen more in a bar."""
+        if self.scene is None or any(each.kind == "draw" for each in self.scene.edits):
+            return None
+        return self.scene.description.inset
 
     @property
     def _shows_held(self) -> bool:
