@@ -62,6 +62,14 @@ def test_a_white_frame_between_bars_is_blank() -> None:
     assert between(bars(50, 0)(shot(0)), bars(50, 0)(np.full_like(shot(0), 255))) is Transition.BLANK
 
 
+def test_a_screen_in_a_dark_room_is_no_picture_between_bars() -> None:
+    """A cut would end the cover of somebody who sleeps below it."""
+    before, now, blank = (bars(110, 110)(each) for each in (shot(0), shot(1, 140), np.full_like(shot(0), 200)))
+    before[430:480, 200:330] = now[430:480, 200:330] = blank[430:480, 200:330] = 120
+    assert between(before, now) is not Transition.CUT
+    assert between(blank, blank) is Transition.MOTION
+
+
 def test_the_night_around_a_lit_stage_is_no_pair_of_bars() -> None:
     spot = np.exp(-(np.hypot(*np.ogrid[-144:144, -192:192]) ** 2) / 2 / 90**2)[..., None] ** 2
     before, now = ((spot * shot(seed)).astype(np.uint8) for seed in (0, 1))

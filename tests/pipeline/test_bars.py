@@ -64,6 +64,14 @@ def test_the_dark_room_around_a_window_is_no_bar(colour: tuple[int, int, int]) -
     assert inset is None or not bars_of(inset, (170, 360))[10:160, 20:40].any()
 
 
+@pytest.mark.parametrize("levels", [(1, 4, 9, 25), (2, 2, 22, 22)], ids=["gradient", "edge"])
+def test_a_dim_picture_does_not_ring_so_the_night_above_it_is_analysed(levels: tuple[int, ...]) -> None:
+    frames = np.zeros((2, 360, 640, 3), np.uint8)
+    frames[:, 3:] = np.interp(np.arange(3, 360), [3, 18, 19, 360], levels)[:, None, None]
+    frames[:, 4:60, 300:314] = 40, 10, 10
+    assert inset_of(frames, (360, 640)) is None
+
+
 def test_ringing_is_part_of_a_bar(rng: np.random.Generator) -> None:
     frames = boxed(walker(), 20, 0)
     frames[:, 8:20] = rng.integers(0, 12, (12, 12, 240, 1)) * (rng.random((12, 12, 240, 1)) < 0.4)

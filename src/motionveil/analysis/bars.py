@@ -11,10 +11,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Inset, Mask, Picture, UInt8Array
 
-_BLACK, _FLAT = (
-    6,
-    2,
-)  # the highest level in a bar, and the range of its levels; in a dark room, they would be brightened
+_BLACK, _FLAT = 6, 2  # the highest level in a bar, and the range of its levels; more would show if it were brightened
 _RINGING, _BLOCK = 16, 8  # cells of a bar that a codec can disturb, and those over which that averages out
 _FAINT = 6, 40  # the highest mean level of such a row, and that of a block
 _STRAIGHT = 0.6  # least share of its side along which a picture begins
@@ -37,7 +34,7 @@ class _Lines:
         return bool(self.is_flat[:_THINNEST].all() or self.is_flat[-_THINNEST:].all())
 
     def picture(self, is_lit: Mask) -> tuple[int, int]:
-        """The range of those between bars, given the cells (count, any) that were ever brighter than a bar."""
+        """The range of those between bars, given the cells (count, any) that were ever brighter than ringing."""
         shares = is_lit.mean(1)
         first, last = (_bar(self.is_flat[::way], self.is_faint[::way], shares[::way]) for way in (1, -1))
         return first, len(shares) - last
@@ -48,7 +45,7 @@ def inset_of(frames: Iterable[Picture], grid: tuple[int, int]) -> Inset | None:
     is_lit, rows, columns = np.zeros(grid, bool), _Lines(grid[0]), _Lines(grid[1])
     for frame in frames:
         levels = reduce(np.maximum, np.moveaxis(imaging.resize_image(frame, grid), 2, 0))
-        is_lit |= levels > _BLACK
+        is_lit |= levels > _FAINT[1]
         rows.add(levels)
         columns.add(levels.T)
         if not (rows.may_have_bars or columns.may_have_bars):

@@ -55,6 +55,10 @@ def _between_bars(before: UInt8Array, now: UInt8Array) -> Float32Array:
     is_bright = np.maximum(before, now) > _BLACK
     columns = _picture_in(is_bright[_picture_in(is_bright.mean(1))].mean(0))
     rows = _picture_in(is_bright[:, columns].mean(1))
+    if rows.start and columns.start:  # with anything around it, it is a screen or a window in a dark room
+        is_bright[rows.start - 2 : rows.stop + 2, columns.start - 2 : columns.stop + 2] = False
+        if is_bright.any():
+            rows = columns = slice(None)
     return np.asarray(cv2.merge([before, now])[rows, columns], np.float32)
 
 
