@@ -146,3 +146,12 @@ def test_a_shadow_sets_two_figures_of_one_colour_apart() -> None:
     nearer = nearer._replace(person=nearer.person._replace(number=2))
     Focus()(picture, [disc(), nearer], np.ones((SIDE, SIDE), bool), None, 0)
     assert (picture[100, [70, 98], 0] < 0.85 * film([disc()])[0, [70, 98]]).tolist() == [False, True]
+
+
+def test_a_dissolve_may_be_too_small_for_a_tiny_picture() -> None:
+    dissolve, hidden, flow = Dissolve(), np.zeros((SIDE, SIDE), bool), np.zeros((50, 50, 2), np.float32)
+    hidden[90:110, 90:110] = True
+    dissolve(picture := np.zeros((8, 8, 3), np.uint8), [], hidden, None, 0)
+    picture[4, 4] = 255
+    dissolve(picture, [], hidden, flow, 0.04)
+    assert picture[4, 4].all()

@@ -79,6 +79,8 @@ def _mixed(now: _Frame, last: _Frame, flow: Float32Array) -> _Frame:
         return now
     shares = cv2.blur(rest / (before + np.float32(1e-6)), (3, 3)) * is_free  # with these, the fade is linear
     box = imaging.box_of((shares := imaging.resize_map(shares, size)) > 0, size[0] // 20)
+    if not shares[box].size:  # the picture is smaller than the grid
+        return now
     earlier = cv2.remap(
         last.shown[box],
         on_grid(flow, size)[box],
