@@ -11,7 +11,7 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
   result, within a fifth of the hand's size of where it finds them in the original. Its pins conflict with ours, so:
   ``pip install absl-py attrs flatbuffers matplotlib 'protobuf<5' && pip install --no-deps mediapipe==0.10.21``.
 
-``--degrade`` first makes the clips dim; dim with a lamp in view; grey, flat and noisy; lit by sodium lamps or by blue
+``--degrade`` first makes the clips dim; dim with a lamp in view; grey and flat; noisy; lit by sodium lamps or by blue
 stage light; green as through night vision; or it draws a net or bars over them. Use an output folder for each kind.
 Scenes and results that are in the output folder already are used again.
 """
@@ -51,12 +51,19 @@ DEGRADATIONS: dict[str, Callable[[np.ndarray, np.ndarray, np.ndarray], np.ndarra
         0.22 * frame + noise, (0, 0), min(grey.shape[:2]) // 4, [250] * 3, -1
     ),
     "grey": lambda frame, grey, noise: 0.45 * grey + 70 + 3 * noise,
+    "noisy": lambda frame, grey, noise: 0.6 * frame + 10 * grain(noise),
     "sodium": lambda frame, grey, noise: grey * (1.0, 0.6, 0.12) + noise,
     "blue": lambda frame, grey, noise: frame * (0.18, 0.25, 1.0) + noise,
     "green": lambda frame, grey, noise: (grey + 3 * noise) * (0.25, 1.0, 0.25),
     "net": lambda frame, grey, noise: np.where(lines(grey, 20, 0.1, 1) | lines(grey, 20, 0.1, -1), 170, frame),
     "bars": lambda frame, grey, noise: np.where(lines(grey, 9, 0.18, 0), (215, 210, 200), frame),
 }
+
+
+def grain(noise: np.ndarray) -> np.ndarray:
+    """From white noise (H, W, 1), coloured noise (H, W, 3) of unit variance, as coarse as after demosaicing."""
+    coarse = cv2.GaussianBlur(np.dstack([noise, noise[::-1], noise[:, ::-1]]), (0, 0), 0.8)
+    return np.asarray(coarse / coarse.std())
 
 
 def lines(image: np.ndarray, count: int, width: float, slant: int) -> np.ndarray:

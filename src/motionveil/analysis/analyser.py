@@ -23,6 +23,7 @@ from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
 from .confirmation import Confirmation
 from .contours import with_contours
+from .denoising import denoised
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
@@ -121,7 +122,7 @@ class Analyser:
 
     def _frames(self, clips: Iterable[Clip]) -> Iterator[Frame]:
         pictures = clips if self.stretch == 1 and self.inset is None else map(self._pictures, clips)
-        return frames_of(pictures, self.tuning, self.people.fences if self.people else None)
+        return frames_of(denoised(pictures), self.tuning, self.people.fences if self.people else None)
 
     def _pictures(self, clip: Clip) -> Clip:
         """A clip with square pixels, and without its bars."""

@@ -1,0 +1,100 @@
+"""Removes sensor noise for the analysis. In noise, the networks miss many more people, above all those who lie.
+
+Align, merge, then denoise in space (Hasinoff et al., Burst Photography for High Dynamic Range and Low-Light Imaging on
+Mobile Cameras, TOG 2016).
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, repeat
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from .. import imaging
+from .._core.types import Clip, Float32Array, Picture
+from ..flow import DISFlow
+from ..scene.motion import warped
+from ..scene.scene import grid_of
+from .exposure import Exposure
+
+_RADIUS = 3  # frames before and after
+_NOISY = 2.0, 3.0  # values of `_noise` after the gain of dim video: from which it is removed, and from which in full
+_ALIKE = 1.5, 4.0  # squared coarse differences, relative to the squared noise: up to which places agree, and at most
+_REMAINING = 0.75  # the strength of non-local means after merging, relative to the noise
+_COARSE, _BLOCK = 1.5, 16  # in cells: the scale that divides coarse from fine, and the side of a sample of noise
+_QUIET = 15  # the percentile of these samples that shows noise alone
+_CLIPPED = 3, 245  # mean levels beyond which they cannot show it
+
+
+class _Frame(NamedTuple):
+    """A clip of one frame, and two bands (rows, columns, 3) that add up to it on the grid."""
+
+    clip: Clip
+    coarse: Float32Array
+    fine: Float32Array
+
+    @property
+    def image(self) -> Picture:
+        return self.clip.frames[0]
+
+
+def denoised(clips: Iterable[Clip]) -> Iterator[Clip]:
+    """Yield the frames of clips one by one, three frames late. Those with little noise, and stills, are unchanged."""
+    window, estimator = deque[_Frame | None]([None] * _RADIUS, 2 * _RADIUS + 1), DISFlow(short_side=144, refinements=1)
+    for last in chain(_frames_of(clips), repeat(None, _RADIUS)):
+        window.append(last)
+        if len(window) == window.maxlen and (frame := window[_RADIUS]):
+            image = _denoised(frame, [each for each in window if each and each is not frame], estimator)
+            yield Clip(image[None], frame.clip.start, frame.clip.pts)
+
+
+def _frames_of(clips: Iterable[Clip]) -> Iterator[_Frame]:
+    for clip in clips:
+        for index, (image, time) in enumerate(zip(clip.frames, clip.pts, strict=True)):
+            small = imaging.resize_image(image, grid_of(*image.shape[:2])).astype(np.float32)
+            coarse = imaging.smooth(small, _COARSE)
+            yield _Frame(Clip(image[None], clip.start + index, (time,)), coarse, small - coarse)
+
+
+def _denoised(frame: _Frame, others: Sequence[_Frame], estimator: DISFlow) -> Picture:
+    """Average a frame with others only where they differ by no more than its noise, so that nobody fades away."""
+    gain = Exposure.of(frame.image).gain
+    if not others or gain * _noise(frame, [others[0].fine, others[-1].fine]) <= _NOISY[0]:  # this spares the flow
+        return frame.image
+    prepared = estimator.prepare(frame.image)
+    flows = [(each, estimator.between(prepared, estimator.prepare(each.image))) for each in others]
+    noise = _noise(frame, [warped(each.fine, flow) for each, flow in flows])
+    if not (strength := float(np.interp(gain * noise, _NOISY, (0, 1)))):
+        return frame.image
+    image, total = np.asarray(frame.image), np.ones(frame.image.shape[:2], np.float32)
+    for other, flow in flows:
+        error = imaging.smooth(_power(frame.coarse - warped(other.coarse, flow)), _COARSE) / noise**2
+        weight = imaging.resize_map(strength * ((_ALIKE[1] - error) / (_ALIKE[1] - _ALIKE[0])).clip(0, 1), total.shape)
+        image = cv2.blendLinear(image, warped(np.asarray(other.image), flow), total, weight)
+        total += weight
+    return np.asarray(cv2.fastNlMeansDenoising(image, None, strength * _REMAINING * noise, 3, 9), np.uint8)
+
+
+def _noise(frame: _Frame, others: Sequence[Float32Array]) -> float:
+    """The standard deviation of the noise in the fine band of a frame, given that band of its neighbours.
+
+    Texture is the same in all of them, and motion leaves plain places plain. Only noise is everywhere, and always new.
+    """
+    size = max(1, frame.fine.shape[1] // _BLOCK), max(1, frame.fine.shape[0] // _BLOCK)
+
+    def blocks(values: Float32Array) -> Float32Array:
+        return np.asarray(cv2.resize(values, size, interpolation=cv2.INTER_AREA))
+
+    changes = np.median([blocks(_power(frame.fine - each)) for each in others], 0) / 2
+    levels = blocks(frame.coarse).max(2)
+    samples = np.minimum(blocks(_power(frame.fine)), changes)[(levels > _CLIPPED[0]) & (levels < _CLIPPED[1])]
+    return float(np.percentile(samples, _QUIET)) ** 0.5 if samples.size else 0.0
+
+
+def _power(values: Float32Array) -> Float32Array:
+    """The mean square over the channels of (h, w, 3)."""
+    return np.asarray(cv2.transform(values * values, np.full((1, 3), 1 / 3, np.float32)))
