@@ -61,10 +61,23 @@ def test_black_bars_and_a_white_sky_do_not_hide_the_noise() -> None:
     assert error(result(frames)[:, 40:-40], clean[:, 40:-40]) < 4.5
 
 
-def test_somebody_who_shows_for_one_frame_does_not_fade() -> None:
+@pytest.mark.parametrize("contrast", [-12, -25])
+def test_somebody_faint_and_fast_does_not_fade(contrast: int) -> None:
+    clean, person = pan(0), np.s_[4, 40:70, 90:100]
+    clean[person] -= -contrast
+    assert (result(noisy(clean))[person] - clean[person].astype(float)).mean() < -contrast / 5
+
+
+def test_nor_do_their_stripes() -> None:
     clean = pan(0)
-    clean[4, 40:70, 90:100] -= 25
-    assert (result(noisy(clean))[4] - clean[4].astype(float))[40:70, 90:100].mean() < 3
+    clean[4, 40:70:2, 90:110] += 12
+    clean[4, 41:70:2, 90:110] -= 12
+    assert error(result(noisy(clean))[4, 40:70, 90:110], clean[4, 40:70, 90:110]) < 8
+
+
+def test_repeated_frames_are_denoised_alike() -> None:
+    clean = pan(0, count=4)
+    assert max(map(error, result(noisy(clean).repeat(5, 0))[2:-2], clean.repeat(5, 0)[2:-2])) < 6.5
 
 
 def test_unrelated_frames_are_not_mixed() -> None:

@@ -23,11 +23,12 @@ from .exposure import Exposure
 
 _RADIUS = 3  # frames before and after
 _NOISY = 2.0, 3.0  # values of `_noise` after the gain of dim video: from which it is removed, and from which in full
-_ALIKE = 1.5, 4.0  # squared coarse differences, relative to the squared noise: up to which places agree, and at most
+_REPEATED = 1.0  # the same for the difference up to which a frame is a copy of another
+_COARSE_ERRORS, _FINE_ERRORS = ((0.07, 0.6), (2.5, 6.0)), ((1.5, 3.0), (1.5, 2.5))  # see `_agreement`
 _REMAINING = 0.75  # the strength of non-local means after merging, relative to the noise
 _COARSE, _BLOCK = 1.5, 16  # in cells: the scale that divides coarse from fine, and the side of a sample of noise
 _QUIET = 15  # the percentile of these samples that shows noise alone
-_CLIPPED = 3, 245  # mean levels beyond which they cannot show it
+_CLIPPED = 3, 245  # grey levels beyond which they cannot show it
 
 
 class _Frame(NamedTuple):
@@ -48,8 +49,8 @@ def denoised(clips: Iterable[Clip]) -> Iterator[Clip]:
     for last in chain(_frames_of(clips), repeat(None, _RADIUS)):
         window.append(last)
         if len(window) == window.maxlen and (frame := window[_RADIUS]):
-            image = _denoised(frame, [each for each in window if each and each is not frame], estimator)
-            yield Clip(image[None], frame.clip.start, frame.clip.pts)
+            around = (window[_RADIUS + way * step] for step in range(1, _RADIUS + 1) for way in (-1, 1))
+            yield Clip(_denoised(frame, filter(None, around), estimator)[None], frame.clip.start, frame.clip.pts)
 
 
 def _frames_of(clips: Iterable[Clip]) -> Iterator[_Frame]:
@@ -60,23 +61,38 @@ def _frames_of(clips: Iterable[Clip]) -> Iterator[_Frame]:
             yield _Frame(Clip(image[None], clip.start + index, (time,)), coarse, small - coarse)
 
 
-def _denoised(frame: _Frame, others: Sequence[_Frame], estimator: DISFlow) -> Picture:
-    """Average a frame with others only where they differ by no more than its noise, so that nobody fades away."""
-    gain = Exposure.of(frame.image).gain
-    if not others or gain * _noise(frame, [others[0].fine, others[-1].fine]) <= _NOISY[0]:  # this spares the flow
+def _denoised(frame: _Frame, neighbours: Iterable[_Frame], estimator: DISFlow) -> Picture:
+    """Average a frame with its neighbours, which come in the order of their distance."""
+    gain, least = Exposure.of(frame.image).gain, _REPEATED * frame.fine.size**0.5
+    alike = (each for each in neighbours if each.image.shape == frame.image.shape)
+    others = [each for each in alike if gain * cv2.norm(frame.fine, each.fine) > least]
+    if not others or gain * _noise(frame, [others[0].fine]) <= _NOISY[0]:  # this spares the flow
         return frame.image
     prepared = estimator.prepare(frame.image)
-    flows = [(each, estimator.between(prepared, estimator.prepare(each.image))) for each in others]
-    noise = _noise(frame, [warped(each.fine, flow) for each, flow in flows])
+    flows = [estimator.between(prepared, estimator.prepare(each.image)) for each in others]
+    details = [warped(each.fine, flow) for each, flow in zip(others, flows, strict=True)]
+    noise = _noise(frame, details)
     if not (strength := float(np.interp(gain * noise, _NOISY, (0, 1)))):
         return frame.image
     image, total = np.asarray(frame.image), np.ones(frame.image.shape[:2], np.float32)
-    for other, flow in flows:
-        error = imaging.smooth(_power(frame.coarse - warped(other.coarse, flow)), _COARSE) / noise**2
-        weight = imaging.resize_map(strength * ((_ALIKE[1] - error) / (_ALIKE[1] - _ALIKE[0])).clip(0, 1), total.shape)
+    for other, flow, fine in zip(others, flows, details, strict=True):
+        coarse = _agreement((frame.coarse - warped(other.coarse, flow)) / noise, *_COARSE_ERRORS)
+        weight = strength * np.minimum(coarse, _agreement((frame.fine - fine) / noise, *_FINE_ERRORS))
+        weight = imaging.resize_map(weight, total.shape)
         image = cv2.blendLinear(image, warped(np.asarray(other.image), flow), total, weight)
         total += weight
     return np.asarray(cv2.fastNlMeansDenoising(image, None, strength * _REMAINING * noise, 3, 9), np.uint8)
+
+
+def _agreement(difference: Float32Array, usual: tuple[float, float], limits: tuple[float, float]) -> Float32Array:
+    """From 0 to 1, how well noise explains a difference (h, w, 3). Whoever is faint and fast must not be averaged away.
+
+    usual: the range of its median square, from white noise to that which a codec has made coarse. limits: multiples of
+    the median, up to which places agree, and from which they do not.
+    """
+    error = imaging.smooth(_power(difference), _COARSE)
+    error /= np.clip(np.median(error[::4, ::4]), *usual)
+    return ((limits[1] - error) / (limits[1] - limits[0])).clip(0, 1)
 
 
 def _noise(frame: _Frame, others: Sequence[Float32Array]) -> float:
@@ -90,8 +106,9 @@ def _noise(frame: _Frame, others: Sequence[Float32Array]) -> float:
         return np.asarray(cv2.resize(values, size, interpolation=cv2.INTER_AREA))
 
     changes = np.median([blocks(_power(frame.fine - each)) for each in others], 0) / 2
-    levels = blocks(frame.coarse).max(2)
-    samples = np.minimum(blocks(_power(frame.fine)), changes)[(levels > _CLIPPED[0]) & (levels < _CLIPPED[1])]
+    levels = cv2.cvtColor(frame.coarse, cv2.COLOR_RGB2GRAY)
+    clipped = blocks(((levels < _CLIPPED[0]) | (levels > _CLIPPED[1])).astype(np.float32))
+    samples = np.minimum(blocks(_power(frame.fine)), changes)[clipped < 0.25]
     return float(np.percentile(samples, _QUIET)) ** 0.5 if samples.size else 0.0
 
 

@@ -15,7 +15,7 @@ from .obfuscation import Options
 def obfuscate_frames(
     frames: Iterable[UInt8Array], *, frame_rate: float = 25.0, channels: Literal["rgb", "bgr"] = "rgb", **options: Any
 ) -> Iterator[UInt8Array]:
-    """Obfuscate the frames of one video. Results come up to two seconds of frames later.
+    """Obfuscate the frames of one video. Results come up to two seconds and three frames later.
 
     Args:
         frames: (H, W, 3) uint8 arrays, all of one size.
