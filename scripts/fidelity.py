@@ -11,8 +11,8 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
   result, within a fifth of the hand's size of where it finds them in the original. Its pins conflict with ours, so:
   ``pip install absl-py attrs flatbuffers matplotlib 'protobuf<5' && pip install --no-deps mediapipe==0.10.21``.
 
-``--degrade`` first makes the clips dim; dim with a lamp in view; grey and flat; noisy; lit by sodium lamps or by blue
-stage light; green as through night vision; or it draws a net or bars over them. Use an output folder for each kind.
+``--degrade`` first makes the clips dim; dim with a lamp in view; grey and flat; noisy; foggy; lit by sodium lamps or by
+blue stage light; green as through night vision; or it draws a net or bars over them. Use an output folder for each.
 Scenes and results that are in the output folder already are used again.
 """
 
@@ -52,6 +52,7 @@ DEGRADATIONS: dict[str, Callable[[np.ndarray, np.ndarray, np.ndarray], np.ndarra
     ),
     "grey": lambda frame, grey, noise: 0.45 * grey + 70 + 3 * noise,
     "noisy": lambda frame, grey, noise: 0.6 * frame + 10 * grain(noise),
+    "fog": lambda frame, grey, noise: 0.3 * frame + 150 + noise,
     "sodium": lambda frame, grey, noise: grey * (1.0, 0.6, 0.12) + noise,
     "blue": lambda frame, grey, noise: frame * (0.18, 0.25, 1.0) + noise,
     "green": lambda frame, grey, noise: (grey + 3 * noise) * (0.25, 1.0, 0.25),

@@ -1,4 +1,4 @@
-"""Dim and coloured light are corrected for the analysis."""
+"""Dim light, coloured light and haze are corrected for the analysis."""
 
 import json
 from pathlib import Path
@@ -55,6 +55,20 @@ def test_the_gain_follows_the_light_but_not_a_bright_shirt(bars: int) -> None:
 def test_a_black_frame_stays_black() -> None:
     black = np.zeros((3, 5, 3), np.uint8)
     assert np.array_equal(Exposure.of(black).corrected(black), black)
+
+
+def test_haze_is_removed(rng: np.random.Generator) -> None:
+    frame = degraded_frame(clear := film(1, (RED, lambda t: 100))[0], "fog", rng)
+    result = Exposure.of(frame).corrected(frame)
+    assert Exposure.of(clear).haze == 0
+    assert result.std() > 2.5 * frame.std()
+    assert result.min() > 0
+
+
+def test_somebody_small_and_dark_in_the_snow_shows_that_the_air_is_clear() -> None:
+    frame = np.full((360, 640, 3), 220, np.uint8)
+    frame[100:124, 300:310] = 30, 30, 90
+    assert np.array_equal(Exposure.of(frame).corrected(frame), frame)
 
 
 def test_a_lamp_does_not_keep_a_dark_room_dark() -> None:

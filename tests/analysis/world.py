@@ -34,6 +34,7 @@ Way = Callable[[int], float | None]  # the left edge of somebody in a frame; Non
 
 def room(seed: int = 0) -> UInt8Array:
     grey = textured(*SIZE, np.random.default_rng(seed))[..., :1] // 5 + 150
+    grey[:3, :3] = 30  # without anything dark, it would be in fog
     return np.repeat(grey, 3, 2).astype(np.uint8)
 
 

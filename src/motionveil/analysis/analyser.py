@@ -288,7 +288,7 @@ class Analyser:
         if unpainted:  # parts that were painted over keep their labels, as they may be all that is to be hidden
             more, second = self.people.find(unpainted[0], () if is_thorough else places, former)
             people, opinion = merged(people, more, united), opinion.with_people_of(second)
-        if is_thorough and frame.exposure.saturation < 1:  # a trace of colour can set somebody off from a bed
+        if is_thorough and frame.exposure.changes_colours:  # a trace of colour can set somebody off from a bed
             more, second = self.people.find(frame.exposure.brightened(frame.image))
             people, opinion = merged(people, more), opinion.with_people_of(second)
         people += overlooked(image, boxes, union(people, grid), self.segmenter)

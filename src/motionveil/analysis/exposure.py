@@ -1,4 +1,4 @@
-"""Corrects dim and coloured light for the analysis. Otherwise the networks miss people, and motion goes unnoticed."""
+"""Corrects dim light, coloured light and haze for the analysis. Otherwise the networks miss people."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ _LAMP, _LAMPS = 230, 0.25  # the level of a lamp or a window, and the most of a 
 _BALANCES = 0.6, 0.68  # edges in the weakest channel relative to the strongest: in coloured light, and in white
 _EDGE = 25  # step in levels beyond which an edge gains little weight, or white captions would prevail
 _BLACK = 2  # the highest level in the bars around a picture
+_HAZY, _CLEAR = (40, 60), 20  # the darkest level of a frame from which it is stretched, and in full; and to what
 _ROOM = 9  # pixels of the thumbnail over which the gain falls off
 _DOUBLING = 4.0  # seconds in which the gain may double in steady light
 
@@ -31,16 +32,23 @@ class Exposure(NamedTuple):
         saturation: From 0 to 1, the share of its colour that is kept. Under a sodium lamp or through night vision, the
             networks do better in grey than with a white balance, which amplifies the noise of the weak channels.
         loss: The factor, 1 or more, by which that darkens it.
+        haze: From 0 to 1, the share of its contrast that fog or a dirty lens has taken.
     """
 
     gain: float = 1.0
     saturation: float = 1.0
     loss: float = 1.0
+    haze: float = 0.0
 
     @classmethod
     def of(cls, frame: Picture) -> Exposure:
         """That of a single frame (H, W, 3) uint8 RGB."""
         return _measured(frame)[0]
+
+    @property
+    def changes_colours(self) -> bool:
+        """Whether `corrected` differs from `brightened`."""
+        return self.saturation < 1 or self.haze > 0
 
     def brightened(self, frame: Picture) -> UInt8Array:
         """A frame (H, W, 3) uint8 RGB with all its colour, which reveals changes and tells people apart."""
@@ -48,7 +56,8 @@ class Exposure(NamedTuple):
 
     def corrected(self, frame: Picture) -> UInt8Array:
         """A frame (H, W, 3) uint8 RGB as the networks see it."""
-        return _brightened(_desaturated(np.asarray(frame), self.saturation), min(self.gain * self.loss, _GAINS[0]))
+        image = _desaturated(_dehazed(np.asarray(frame), self.haze), self.saturation)
+        return _brightened(image, min(self.gain * self.loss, _GAINS[0]))
 
 
 def _brightened(frame: Picture, gain: float) -> UInt8Array:
@@ -71,7 +80,24 @@ def _measured(frame: Picture) -> tuple[Exposure, float]:
     gain = np.interp(np.percentile(levels[~lamps] if lamps.mean() <= _LAMPS else levels, 99), _WHITES, _GAINS)
     saturation = float(np.interp(_balance(thumbnail), _BALANCES, (0, 1)))
     loss = (levels.mean() + 1) / (_levels(_desaturated(thumbnail, saturation)).mean() + 1)
-    return Exposure(float(gain), saturation, float(loss)), max(1.0, median)
+    return Exposure(float(gain), saturation, float(loss), _haze(thumbnail)), max(1.0, median)
+
+
+def _haze(thumbnail: UInt8Array) -> float:
+    """By the dark channel prior (He et al., CVPR 2009): in clear air, something is nearly black in some channel."""
+    darkest, brightest = int(thumbnail.min()), int(thumbnail.max())
+    if darkest <= _HAZY[0] or brightest - darkest <= _BLACK:  # clear, or blank
+        return 0.0
+    black = float(np.interp(darkest, _HAZY, (_HAZY[0], _CLEAR)))
+    return min((darkest - black) / (brightest - black), 1 - 1 / _GAINS[0])
+
+
+def _dehazed(frame: UInt8Array, haze: float) -> UInt8Array:
+    """A frame without a veil of its brightest level."""
+    if not haze:
+        return frame
+    veil = haze * int(imaging.resize_image(frame, _THUMBNAIL).max())
+    return np.asarray(cv2.addWeighted(frame, 1 / (1 - haze), frame, 0, -veil / (1 - haze)), np.uint8)
 
 
 def _balance(thumbnail: UInt8Array) -> float:

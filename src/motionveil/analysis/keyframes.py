@@ -92,7 +92,7 @@ class Frame:
     @property
     def coloured(self) -> UInt8Array | None:
         """`bright` with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
-        return self.exposure.brightened(self.clear) if self.exposure.saturation < 1 else None
+        return self.exposure.brightened(self.clear) if self.exposure.changes_colours else None
 
     def is_relit_since(self, before: Frame) -> bool:
         """Whether the light has changed. In dim video a few levels are enough, as `changes` sees them amplified."""
