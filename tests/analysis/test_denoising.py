@@ -68,7 +68,21 @@ def test_somebody_faint_and_fast_does_not_fade(contrast: int) -> None:
     assert (result(noisy(clean))[person] - clean[person].astype(float)).mean() < -contrast / 5
 
 
-def test_nor_do_their_stripes() -> None:
+def test_nor_do_they_under_a_flickering_lamp() -> None:
+    clean, person = pan(0), np.s_[4, 40:70, 90:100]
+    clean[:] = clean * np.reshape([1.05, 0.95, 1.05, 0.95, 1, 1.05, 0.95, 1.05, 0.95], (-1, 1, 1, 1))
+    clean[person] -= 14
+    assert (result(noisy(clean))[person] - clean[person].astype(float)).mean() < 14 / 10
+
+
+def test_a_change_of_light_stays_sudden() -> None:
+    """Spread over several frames, it would pass for a change of the scene, which ends the cover of a sleeper."""
+    clean = pan(0)
+    clean[4:] = clean[4:] * 0.9
+    assert np.allclose(result(noisy(clean)).mean((1, 2, 3)), clean.mean((1, 2, 3)), atol=1)
+
+
+def test_stripes_in_a_single_frame_do_not_fade() -> None:
     clean = pan(0)
     clean[4, 40:70:2, 90:110] += 12
     clean[4, 41:70:2, 90:110] -= 12
@@ -83,6 +97,11 @@ def test_repeated_frames_are_denoised_alike() -> None:
 def test_unrelated_frames_are_not_mixed() -> None:
     clean = np.stack([view(seed)[:, : SIZE[1]] for seed in range(7)])
     assert error(result(noisy(clean)), clean) < 8
+
+
+def test_a_cut_is_no_noise() -> None:
+    textured = noisy(np.stack([view(seed)[:, : SIZE[1]] for seed in range(2)]))
+    assert np.array_equal(result(frames := textured.repeat(4, 0)), frames)
 
 
 @pytest.mark.parametrize("count", [1, 2, 3, 4, 11])

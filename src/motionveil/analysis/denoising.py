@@ -17,6 +17,7 @@ import numpy as np
 from .. import imaging
 from .._core.types import Clip, Float32Array, Picture
 from ..flow import DISFlow
+from ..flow.cuts import Transition, thumbnail_of, transition_between
 from ..scene.motion import warped
 from ..scene.scene import grid_of
 from .exposure import Exposure
@@ -68,6 +69,9 @@ def _denoised(frame: _Frame, neighbours: Iterable[_Frame], estimator: DISFlow) -
     others = [each for each in alike if gain * cv2.norm(frame.fine, each.fine) > least]
     if not others or gain * _noise(frame, [others[0].fine]) <= _NOISY[0]:  # this spares the flow
         return frame.image
+    own = thumbnail_of(frame.image)  # compared with another shot, texture would pass for noise
+    if not (others := [x for x in others if transition_between(own, thumbnail_of(x.image)) is not Transition.CUT]):
+        return frame.image
     prepared = estimator.prepare(frame.image)
     flows = [estimator.between(prepared, estimator.prepare(each.image)) for each in others]
     details = [warped(each.fine, flow) for each, flow in zip(others, flows, strict=True)]
@@ -76,10 +80,13 @@ def _denoised(frame: _Frame, neighbours: Iterable[_Frame], estimator: DISFlow) -
         return frame.image
     image, total = np.asarray(frame.image), np.ones(frame.image.shape[:2], np.float32)
     for other, flow, fine in zip(others, flows, details, strict=True):
-        coarse = _agreement((frame.coarse - warped(other.coarse, flow)) / noise, *_COARSE_ERRORS)
+        moved = warped(other.coarse, flow)
+        light = float(np.median((frame.coarse[::4, ::4] + 1) / (moved[::4, ::4] + 1)))  # flicker is no noise either
+        coarse = _agreement((frame.coarse - light * moved) / noise, *_COARSE_ERRORS)
         weight = strength * np.minimum(coarse, _agreement((frame.fine - fine) / noise, *_FINE_ERRORS))
         weight = imaging.resize_map(weight, total.shape)
-        image = cv2.blendLinear(image, warped(np.asarray(other.image), flow), total, weight)
+        aligned = cv2.convertScaleAbs(warped(np.asarray(other.image), flow), alpha=light)
+        image = cv2.blendLinear(image, aligned, total, weight)
         total += weight
     return np.asarray(cv2.fastNlMeansDenoising(image, None, strength * _REMAINING * noise, 3, 9), np.uint8)
 
