@@ -11,9 +11,9 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
   result, within a fifth of the hand's size of where it finds them in the original. Its pins conflict with ours, so:
   ``pip install absl-py attrs flatbuffers matplotlib 'protobuf<5' && pip install --no-deps mediapipe==0.10.21``.
 
-``--degrade`` first makes the clips dim; dim with a lamp in view; grey and flat; noisy; foggy; lit by sodium lamps or by
-blue stage light; green as through night vision; or it draws a net or bars over them. Use an output folder for each.
-Scenes and results that are in the output folder already are used again.
+``--degrade`` first makes the clips dim; dim with a lamp in view; grey and flat; noisy; foggy; veiled by the glare of
+the sun; lit by a spotlight, by sodium lamps or by blue stage light; green as through night vision; or it draws a net or
+bars over them. Use an output folder for each. Scenes and results that are in it already are used again.
 """
 
 from __future__ import annotations
@@ -53,6 +53,8 @@ DEGRADATIONS: dict[str, Callable[[np.ndarray, np.ndarray, np.ndarray], np.ndarra
     "grey": lambda frame, grey, noise: 0.45 * grey + 70 + 3 * noise,
     "noisy": lambda frame, grey, noise: 0.6 * frame + 10 * grain(noise),
     "fog": lambda frame, grey, noise: 0.3 * frame + 150 + noise,
+    "glare": lambda frame, grey, noise: frame + 0.85 * beam(grey, 0.6, 0.2) * (np.r_[255, 245, 220] - frame) + noise,
+    "spotlight": lambda frame, grey, noise: frame * beam(grey, 0.5, 0.5) ** 2 + noise,
     "sodium": lambda frame, grey, noise: grey * (1.0, 0.6, 0.12) + noise,
     "blue": lambda frame, grey, noise: frame * (0.18, 0.25, 1.0) + noise,
     "green": lambda frame, grey, noise: (grey + 3 * noise) * (0.25, 1.0, 0.25),
@@ -65,6 +67,13 @@ def grain(noise: np.ndarray) -> np.ndarray:
     """From white noise (H, W, 1), coloured noise (H, W, 3) of unit variance, as coarse as after demosaicing."""
     coarse = cv2.GaussianBlur(np.dstack([noise, noise[::-1], noise[:, ::-1]]), (0, 0), 0.8)
     return np.asarray(coarse / coarse.std())
+
+
+def beam(image: np.ndarray, x: float, y: float) -> np.ndarray:
+    """From 0 to 1, the light (H, W, 1) around a point, which is relative to the width and the height."""
+    (rows, columns), size = np.ogrid[: image.shape[0], : image.shape[1]], 0.4 * max(image.shape[:2])
+    distances = np.hypot(columns - x * image.shape[1], rows - y * image.shape[0]).astype(np.float32)
+    return np.asarray(np.exp(-((distances / size) ** 2)))[..., None]
 
 
 def lines(image: np.ndarray, count: int, width: float, slant: int) -> np.ndarray:
