@@ -21,7 +21,7 @@ _HINT, _HINTS = 0.07, 2  # the least probability that gets a look, averaged over
 _PATCHES, _HALF = 256, 0.26  # of that look, and half the side of its window, relative to the short side
 _CORE, _LEAST = 0.6, 2.0  # a probability, and the number of patches in which the mean of two views must reach it
 _LIKELY, _CLEAR = 0.7, 0.95  # peaks of that mean: the least for a cover, and for a figure or somebody upright
-_LYING = 1.5  # least ratio of width to height of somebody who lies
+_LYING, _SLANT = 1.5, 30.0  # of somebody who lies: the least ratio of length to width, and degrees from the vertical
 _SCORES = 0.5, 0.55  # for a cover alone, and for a figure; see `Tuning.convincing`
 Look = Callable[[Box, int, int], Opinion]  # at a window of the frame, with so many patches, turned by quarters
 
@@ -78,15 +78,21 @@ def _person_in(window: Box, taken: Mask, look: Look) -> Detection | None:
     if cores.max() < _LEAST * patch**2:
         return None
     shape = pieces == cores.argmax()
-    (*_, width, height), peak = cv2.boundingRect(shape.view(np.uint8)), mean[shape].max()
+    peak = mean[shape].max()
     # The segmenter would have found somebody upright. What looks like one is mostly a bottle or a coat.
-    evidence = int(peak >= _LIKELY) + int(peak >= _CLEAR) + int(width >= _LYING * height)
+    evidence = int(peak >= _LIKELY) + int(peak >= _CLEAR) + int(_lies(shape))
     if evidence < 2:
         return None
     limbs = imaging.components((np.maximum(plain.person, turned.person) >= 0.5) & free)  # one view may lack a leg
     fringe = imaging.dilate(np.isin(limbs, limbs[shape]), patch / 2)
     parts = max((plain, turned), key=lambda each: float(each.person[shape].sum())).parts
     return cropped(np.where(shape, parts, fringe * np.uint8(FRINGE)), window, _SCORES[evidence - 2])
+
+
+def _lies(shape: Mask) -> bool:
+    """Whether a shape is long, and not upright. From a corner of the room, a bed runs diagonally through the frame."""
+    (across, along), axes = np.linalg.eigh(np.cov(np.nonzero(shape)))
+    return bool(along >= _LYING**2 * across and abs(axes[1, 1]) >= np.sin(np.radians(_SLANT)))
 
 
 def _is_cut(person: Detection, window: Box) -> bool:
