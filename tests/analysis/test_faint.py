@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+import cv2
 import numpy as np
 import pytest
 
@@ -65,6 +66,18 @@ def test_things_stay(box: Box, turns: Sequence[float]) -> None:
     people, looks = looked_at(box, turns)
     assert looks
     assert not people
+
+
+@pytest.mark.parametrize(
+    ("end", "probability", "is_covered"), [((290, 230), 0.8, True), ((290, 230), 1, True), ((225, 250), 0.8, False)]
+)
+def test_somebody_can_lie_diagonally(end: tuple[int, int], probability: float, is_covered: bool) -> None:
+    """They get no figure, as a diagonal shape is often a whole bed."""
+    shape = cv2.line(np.zeros(GRID, np.float32), (210, 150), end, 1, 25)
+    first, close = (seen(LYING, 0)._replace(person=shape * np.float32(each)) for each in (0.2, probability))
+    people = with_faint_people([], first, lambda window, *_: close.within(window))
+    assert silhouettes(people, GRID)[shape > 0].all() == is_covered
+    assert all(each.score == Tuning().convincing for each in people)
 
 
 def test_looks_are_spent_on_hints_only() -> None:

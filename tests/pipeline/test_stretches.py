@@ -158,3 +158,11 @@ def test_a_track_that_a_stretch_has_followed_is_not_torn_by_joining() -> None:
     # The leap is too far for the tracker alone.
     joined = _continued(None, stretch((7, 10), (7, 150), (8, 10)), Tracker(Tuning()))
     assert [each.detections[0].track for each in joined] == [1, 1, 2]
+
+
+def test_detections_that_a_stretch_has_not_tracked_get_a_track_each() -> None:
+    flows, unchanged = np.zeros((1, 10, 40, 2), np.float32), np.zeros((50, 200), bool)
+    both = tuple(Detection(left, 10, np.ones((20, 10), np.uint8), 0.8) for left in (10, 150))
+    stretch = [encoded(Keyframe(n, (0.2 * n,), flows if n else None, unchanged, both)) for n in range(3)]
+    joined = _continued(None, stretch, Tracker(Tuning()))
+    assert [[each.track for each in keyframe.detections] for keyframe in joined] == [[1, 2]] * 3

@@ -24,6 +24,7 @@ from .completion import completed, with_lost_bodies
 from .confirmation import Confirmation
 from .contours import with_contours
 from .denoising import denoised
+from .foreground import Foreground
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
@@ -113,12 +114,14 @@ class Analyser:
         propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
         with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
+        with_foreground = None
         for keyframe in self._at_first_look(frames):
             frame = next(each for each in copies if each.index == keyframe.index)
             finder = Finder.of(frame.bright, self.landmarks, frame.coloured)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
-            yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
+            with_foreground = with_foreground or Foreground(self.people.turned_opinion, self.tuning, frame.grid)
+            yield with_foreground(confirmed(with_exact_hands(fused(posed, finder), finder), finder), frame)
 
     def _frames(self, clips: Iterable[Clip]) -> Iterator[Frame]:
         pictures = clips if self.stretch == 1 and self.inset is None else map(self._pictures, clips)

@@ -82,7 +82,7 @@ def _denoised(frame: _Frame, neighbours: Iterable[_Frame], estimator: DISFlow) -
     for other, flow, fine in zip(others, flows, details, strict=True):
         moved = warped(other.coarse, flow)
         light = float(np.median((frame.coarse[::4, ::4] + 1) / (moved[::4, ::4] + 1)))  # flicker is no noise either
-        coarse = _agreement((frame.coarse - light * moved) / noise, *_COARSE_ERRORS)
+        coarse = _agreement(np.asarray(frame.coarse - light * moved, np.float32) / noise, *_COARSE_ERRORS)
         weight = strength * np.minimum(coarse, _agreement((frame.fine - fine) / noise, *_FINE_ERRORS))
         weight = imaging.resize_map(weight, total.shape)
         aligned = cv2.convertScaleAbs(warped(np.asarray(other.image), flow), alpha=light)

@@ -78,20 +78,19 @@ def _person_in(window: Box, taken: Mask, look: Look) -> Detection | None:
     if cores.max() < _LEAST * patch**2:
         return None
     shape = pieces == cores.argmax()
-    peak = mean[shape].max()
+    (*_, width, height), peak = cv2.boundingRect(shape.view(np.uint8)), mean[shape].max()
     # The segmenter would have found somebody upright. What looks like one is mostly a bottle or a coat.
-    evidence = int(peak >= _LIKELY) + int(peak >= _CLEAR) + int(_lies(shape))
-    if evidence < 2:
+    if peak < (_LIKELY if (is_wide := width >= _LYING * height) or _is_diagonal(shape) else _CLEAR):
         return None
     limbs = imaging.components((np.maximum(plain.person, turned.person) >= 0.5) & free)  # one view may lack a leg
     fringe = imaging.dilate(np.isin(limbs, limbs[shape]), patch / 2)
     parts = max((plain, turned), key=lambda each: float(each.person[shape].sum())).parts
-    return cropped(np.where(shape, parts, fringe * np.uint8(FRINGE)), window, _SCORES[evidence - 2])
+    return cropped(np.where(shape, parts, fringe * np.uint8(FRINGE)), window, _SCORES[int(is_wide and peak >= _CLEAR)])
 
 
-def _lies(shape: Mask) -> bool:
+def _is_diagonal(shape: Mask) -> bool:
     """Whether a shape is long, and not upright. From a corner of the room, a bed runs diagonally through the frame."""
-    (across, along), axes = np.linalg.eigh(np.cov(np.nonzero(shape)))
+    (across, along), axes = np.linalg.eigh(np.cov(np.nonzero(shape), bias=True))
     return bool(along >= _LYING**2 * across and abs(axes[1, 1]) >= np.sin(np.radians(_SLANT)))
 
 

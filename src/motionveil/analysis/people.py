@@ -144,7 +144,7 @@ class PeopleFinder:
             people, opinion = self._turned_look(frame, box, turn, opinion)
             found = merged(found, people)
         found = [_with_room(each, opinion) for each in (*found, *_indistinct(found, opinion, self.thresholds))]
-        found = with_faint_people(found, opinion, partial(self._turned_opinion, frame)) if is_thorough else found
+        found = with_faint_people(found, opinion, partial(self.turned_opinion, frame)) if is_thorough else found
         # Moved to other frames, DINOv2's view of somebody would smear. It is needed only where the segmenter fails.
         certain = union((each for each in found if each.score >= CERTAIN), grid)
         return found, opinion._replace(alone=opinion.alone * ~certain)
@@ -219,7 +219,7 @@ class PeopleFinder:
             return both._replace(head=np.maximum(both.head, Opinion.of(maps, shape).head))
         return Opinion.of(maps, shape)
 
-    def _turned_opinion(self, frame: UInt8Array, window: Box, patches: int, turn: int) -> Opinion:
+    def turned_opinion(self, frame: UInt8Array, window: Box, patches: int, turn: int) -> Opinion:
         """Let DINOv2 look at a window that is turned by quarters. The maps are turned back, but not their vectors."""
         maps = self.classifier(np.ascontiguousarray(np.rot90(_crop(frame, window), turn)), patches)
         back = PersonMaps(*(np.ascontiguousarray(np.rot90(each, -turn)) for each in maps))
@@ -271,7 +271,7 @@ class PeopleFinder:
         """Like `_close_look`, for a hint of `_lying`. DINOv2 must see somebody there, as they lie or turned upright."""
         window, half = window_around(box, opinion.grid)
         assert window is not None
-        plain, close = (self._turned_opinion(frame, window, _CROP_PATCHES, each) for each in (0, turn))
+        plain, close = (self.turned_opinion(frame, window, _CROP_PATCHES, each) for each in (0, turn))
         person, bound = np.maximum(plain.person, close.person), np.maximum(plain.bound, close.bound)
         close = close._replace(person=person, bound=bound)
         if (close.person[slices(box, window)] >= self.thresholds[1]).mean() < _SEEN:

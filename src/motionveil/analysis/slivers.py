@@ -20,7 +20,7 @@ from .keyframes import Frame
 from .opinion import PATCHES, Opinion
 from .tuning import INSTANT, Tuning
 
-SLIVER = ":sliver"  # no template can have this name
+SLIVER, LOST = ":sliver", ":lost"  # no template can have these names; the second is for `Foreground`
 _PATCHES = 220  # of the first look
 _CLEAR, _FAINT = 0.78, 0.25  # probability that a sliver must reach, and from which a cell beside it is covered
 _RIM = 0.35  # by which DINOv2 errs at outlines
@@ -82,8 +82,8 @@ def _thin_pieces(mask: Mask, places: Mask, patch: float) -> Iterator[Mask]:
 
 
 def without_slivers(keyframe: Keyframe) -> Keyframe:
-    """A keyframe with only its other detections."""
-    return replace(keyframe, detections=tuple(each for each in keyframe.detections if each.label != SLIVER))
+    """A keyframe without slivers, and without the places of those who were lost."""
+    return replace(keyframe, detections=tuple(x for x in keyframe.detections if x.label not in (SLIVER, LOST)))
 
 
 def with_slivers_of(keyframe: Keyframe, original: Keyframe) -> Keyframe:
@@ -91,7 +91,7 @@ def with_slivers_of(keyframe: Keyframe, original: Keyframe) -> Keyframe:
     people = [*keyframe.detections]
     seen = silhouettes((each for each in people if each.number and not each.is_assumed), keyframe.grid)
     free = Detection(0, 0, (~seen).view(np.uint8), 0)
-    for each in (each for each in original.detections if each.label == SLIVER):
+    for each in (each for each in original.detections if each.label in (SLIVER, LOST)):
         if rest := cropped(each.cells * free.within(each.box), each.box, each.score):
             people.append(replace(rest, track=each.track, is_assumed=each.is_assumed, is_glimpse=True))
     return replace(keyframe, detections=tuple(people))

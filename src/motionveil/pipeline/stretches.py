@@ -136,6 +136,7 @@ def _continued(last: Keyframe | None, stretch: Iterable[bytes], tracker: Tracker
         index += len(keyframe.times)
         named = tuple(replace(each, track=names.get(each.track, 0)) for each in keyframe.detections)
         result = tracker(replace(keyframe, index=index, detections=named))
-        new = {one.track: two.track for one, two in zip(keyframe.detections, result.detections, strict=True)}
+        pairs = zip(keyframe.detections, result.detections, strict=True)
+        new = {one.track: two.track for one, two in pairs if one.track}
         names = {key: name for key, name in names.items() if name not in new.values()} | new
         yield result
