@@ -27,7 +27,7 @@ from .test_faint import GRID, filling, seen
 from .test_plausibility import standing
 from .world import written
 
-STANDING, LYING, CHAIR = (200, 100, 230, 220), (210, 190, 330, 220), (170, 180, 205, 220)
+STANDING, LYING, BENCH = (200, 100, 230, 220), (210, 190, 330, 220), (90, 180, 205, 220)
 BODY, WOOD = 20, 60
 Step = tuple[UInt8Array, Sequence[Detection]]  # a frame, and whom the networks find in it
 
@@ -86,7 +86,7 @@ class Run:
 def test_somebody_who_lies_down_and_is_lost_stays_covered(first: list[Step], found: list[Detection]) -> None:
     run = Run([*first, stands(), stands(), *lies(20, *found)])
     assert run.cover[slices(LYING)].all()
-    assert run.cover.sum() < 1.6 * filling(LYING, 0).cells.size
+    assert run.cover.sum() < 2 * filling(LYING, 0).cells.size
     assert run.looks <= 6
 
 
@@ -121,10 +121,11 @@ def test_the_rest_of_somebody_is_covered_if_only_their_head_is_found() -> None:
     assert Run([(room(), []), stands(), *lies(8, head), *lies(8)]).cover[slices(LYING)].all()
 
 
-def test_a_chair_that_they_have_moved_stays_visible() -> None:
-    run = Run([(room(), []), stands(), *[(room((LYING, BODY), (CHAIR, WOOD)), [])] * 8])
+def test_a_bench_that_they_have_moved_is_covered_only_where_their_head_could_be() -> None:
+    run = Run([(room(), []), stands(), *[(room((LYING, BODY), (BENCH, WOOD)), [])] * 8])
     assert run.cover[slices(LYING)].all()
-    assert not run.cover[slices(CHAIR)][:, :-5].any()
+    assert run.cover[slices(BENCH)][:, -25:].all()
+    assert not run.cover[slices(BENCH)][:, :45].any()
 
 
 def test_somebody_who_passes_in_front_does_not_end_the_cover() -> None:
@@ -180,4 +181,4 @@ def test_a_man_who_lies_down_across_a_grey_room_stays_covered(data_dir: Path, tm
     frames = [distant(cv2.cvtColor(each, cv2.COLOR_RGB2GRAY)) for each in frames_at(video, range(105)).values()]
     index, reference = max(references_of(data_dir, video).items())
     with analyse(written(tmp_path / "ward.mkv", np.stack([frames] * 3, -1))) as scene:
-        assert cover_at(index, scene, "person")[distant(reference.labels) == 1].mean() > 0.9
+        assert cover_at(index, scene, "person")[distant(reference.labels) == 1].mean() > 0.97

@@ -29,6 +29,7 @@ _RIM = 2  # cells by which outlines err
 _LEAST = 0.03  # root of the area that is worth a look, relative to the short side
 _PATCHES, _CONTEXT = 256, 1.5  # of a look, and its side relative to the length of the place
 _TRACE = 0.2  # probability of a person, in the best of three turns, from which a cell is covered
+_REACH = 0.7  # within which foreground may be a head or a limb that it misses, relative to the root of their area
 Look = Callable[[UInt8Array, Box, int, int], Opinion]  # at a window of a frame, with so many patches, by quarter turns
 
 
@@ -108,10 +109,11 @@ class Foreground:
             self._cells[place & (parts == 0) & ~self._judged] = 0
             self._judged |= place & is_still & ~sure
             for shape in _pieces(parts > 0, parts > 0):
-                if is_still[shape].mean() >= self._tuning.unchanged_share:
-                    self._cells[shape] = parts[shape]
-                else:
+                if is_still[shape].mean() < self._tuning.unchanged_share:
                     self._judged &= ~shape
+                    continue
+                is_near = imaging.distance_transform(~shape) <= _REACH * np.sqrt(shape.sum())
+                self._cells[place & is_near & (self._cells == 0)], self._cells[shape] = FRINGE, parts[shape]
 
     def _covers(self, sure: Mask) -> Iterator[Detection]:
         """Yield the covers of places. Only those that are unchanged since their last look may outlast the stretch."""
