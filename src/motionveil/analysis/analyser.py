@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Any
@@ -16,7 +16,7 @@ from .._core.types import Clip, Float32Array, Inset, Mask, UInt8Array, VideoInfo
 from ..networks.landmarks import LandmarkEstimator
 from ..scene.motion import displacements, shift_of, simplified, warped
 from ..scene.placement import placed, placed_box
-from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, slices, union, united, whole
+from ..scene.scene import PERSON, Box, Detection, Keyframe, Track, grid_of, slices, union, united, whole
 from ..scene.storage import Scene
 from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
@@ -24,7 +24,7 @@ from .completion import completed, with_lost_bodies
 from .confirmation import Confirmation
 from .contours import with_contours
 from .denoising import denoised
-from .foreground import Foreground
+from .foreground import Footage, with_lost_people, with_lost_tracks
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
@@ -36,6 +36,7 @@ from .keyframes import (
     gestures,
     owners_of,
     places_of,
+    stills_of,
     stretches_of,
     swings,
     unexplained,
@@ -114,14 +115,17 @@ class Analyser:
         propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
         with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
-        with_foreground = None
         for keyframe in self._at_first_look(frames):
             frame = next(each for each in copies if each.index == keyframe.index)
             finder = Finder.of(frame.bright, self.landmarks, frame.coloured)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
-            with_foreground = with_foreground or Foreground(self.people.turned_opinion, self.tuning, frame.grid)
-            yield with_foreground(confirmed(with_exact_hands(fused(posed, finder), finder), finder), frame)
+            yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
+
+    def stills(self, clips: Iterable[Clip], times: Container[float]) -> Iterator[Frame]:
+        """Yield the frames at these times without their motion, and at most twice as large as the grid."""
+        pictures = (_reduced(self._pictures(each)) for each in clips)
+        return stills_of(denoised(pictures, times), self.people.fences if self.people else None)
 
     def _frames(self, clips: Iterable[Clip]) -> Iterator[Frame]:
         pictures = clips if self.stretch == 1 and self.inset is None else map(self._pictures, clips)
@@ -317,8 +321,8 @@ class Analyser:
         return with_pieces(people, owners, opinion.grid)
 
 
-def refine(scene: Scene, tuning: Tuning) -> None:
-    """Complete a scene whose keyframes are tracked."""
+def refine(scene: Scene, tuning: Tuning, footage: Footage | None = None) -> None:
+    """Complete a scene whose keyframes are tracked. footage: its video, in which to look for those who were lost."""
     summaries, shots, grid = dict[int, Summary](), list[tuple[float, float]](), (1, 1)
     for keyframe in summarise(rejoined(scene.keyframes(), tuning), summaries, tuning):
         shots.append((keyframe.time if keyframe.flows is None else shots.pop()[0], keyframe.time))
@@ -341,7 +345,23 @@ def refine(scene: Scene, tuning: Tuning) -> None:
         final = (placed(each, inset) for each in final)
     doubts = doubts_of(summaries.values(), shots, grid, inset.slices_in(size) if inset else slices(whole(size)), tuning)
     results: dict[str, Sequence[Any]] = {"tracks": tracks, "doubts": doubts, "shots": [start for start, _ in shots]}
-    scene.finish([meeting, parting, forwards, with_numbers, final], results)
+    has_joints = any(each.has_landmarks for each in summaries.values())
+    lost = _sweeps_for_lost(scene, footage, max(summaries), tuning) if footage and has_joints else []
+    scene.finish([meeting, parting, forwards, with_numbers, *lost, final], results)
+
+
+def _sweeps_for_lost(scene: Scene, footage: Footage, last_track: int, tuning: Tuning) -> list[Iterator[Keyframe]]:
+    times, (frames, look) = scene.keyframe_times(), footage
+    rising = with_lost_people(scene.keyframes(backwards=True), frames(times[::-1]), look, tuning, backwards=True)
+    lying = with_lost_people(scene.keyframes(), frames(times), look, tuning, backwards=False)
+    return [rising, with_lost_tracks(lying, last_track, tuning)]
+
+
+def _reduced(clip: Clip) -> Clip:
+    rows, columns = grid_of(*clip.frames.shape[1:3])
+    if clip.frames.shape[1] <= 2 * rows:
+        return clip
+    return replace(clip, frames=np.stack([imaging.resize_image(x, (2 * rows, 2 * columns)) for x in clip.frames]))
 
 
 def _flows(frames: Iterable[Frame]) -> Float32Array:

@@ -7,9 +7,10 @@ Mobile Cameras, TOG 2016).
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 from itertools import chain, repeat
-from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -32,24 +33,42 @@ _QUIET = 15  # the percentile of these samples that shows noise alone
 _CLIPPED = 3, 245  # grey levels beyond which they cannot show it
 
 
-class _Frame(NamedTuple):
+@dataclass(frozen=True, eq=False)
+class _Frame:
     """A clip of one frame, and two bands (rows, columns, 3) that add up to it on the grid."""
 
     clip: Clip
-    coarse: Float32Array
-    fine: Float32Array
 
     @property
     def image(self) -> Picture:
         return self.clip.frames[0]
 
+    @property
+    def coarse(self) -> Float32Array:
+        return self._bands[0]
 
-def denoised(clips: Iterable[Clip]) -> Iterator[Clip]:
-    """Yield the frames of clips one by one, three frames late. Those with little noise, and stills, are unchanged."""
+    @property
+    def fine(self) -> Float32Array:
+        return self._bands[1]
+
+    @cached_property
+    def _bands(self) -> tuple[Float32Array, Float32Array]:
+        small = imaging.resize_image(self.image, grid_of(*self.image.shape[:2])).astype(np.float32)
+        coarse = imaging.smooth(small, _COARSE)
+        return coarse, small - coarse
+
+
+def denoised(clips: Iterable[Clip], times: Container[float] | None = None) -> Iterator[Clip]:
+    """Yield the frames of clips one by one, three frames late. Those with little noise, and stills, are unchanged.
+
+    times: those of the frames to yield; None for all.
+    """
     window, estimator = deque[_Frame | None]([None] * _RADIUS, 2 * _RADIUS + 1), DISFlow(short_side=144, refinements=1)
     for last in chain(_frames_of(clips), repeat(None, _RADIUS)):
         window.append(last)
         if len(window) == window.maxlen and (frame := window[_RADIUS]):
+            if times is not None and float(frame.clip.pts[0]) not in times:
+                continue
             around = (window[_RADIUS + way * step] for step in range(1, _RADIUS + 1) for way in (-1, 1))
             yield Clip(_denoised(frame, filter(None, around), estimator)[None], frame.clip.start, frame.clip.pts)
 
@@ -57,18 +76,17 @@ def denoised(clips: Iterable[Clip]) -> Iterator[Clip]:
 def _frames_of(clips: Iterable[Clip]) -> Iterator[_Frame]:
     for clip in clips:
         for index, (image, time) in enumerate(zip(clip.frames, clip.pts, strict=True)):
-            small = imaging.resize_image(image, grid_of(*image.shape[:2])).astype(np.float32)
-            coarse = imaging.smooth(small, _COARSE)
-            yield _Frame(Clip(image[None], clip.start + index, (time,)), coarse, small - coarse)
+            yield _Frame(Clip(image[None], clip.start + index, (time,)))
 
 
 def _denoised(frame: _Frame, neighbours: Iterable[_Frame], estimator: DISFlow) -> Picture:
     """Average a frame with its neighbours, which come in the order of their distance."""
     gain, least = Exposure.of(frame.image).gain, _REPEATED * frame.fine.size**0.5
     alike = (each for each in neighbours if each.image.shape == frame.image.shape)
-    others = [each for each in alike if gain * cv2.norm(frame.fine, each.fine) > least]
-    if not others or gain * _noise(frame, [others[0].fine]) <= _NOISY[0]:  # this spares the flow
+    distinct = (each for each in alike if gain * cv2.norm(frame.fine, each.fine) > least)
+    if not (nearest := next(distinct, None)) or gain * _noise(frame, [nearest.fine]) <= _NOISY[0]:  # spares the flow
         return frame.image
+    others = [nearest, *distinct]
     own = thumbnail_of(frame.image)  # compared with another shot, texture would pass for noise
     if not (others := [x for x in others if transition_between(own, thumbnail_of(x.image)) is not Transition.CUT]):
         return frame.image

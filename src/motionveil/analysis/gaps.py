@@ -25,7 +25,7 @@ from ..scene.scene import (
     whole,
 )
 from .refinement import Summary, centre_of, gap_at
-from .slivers import LOST, without_slivers
+from .slivers import without_slivers
 from .tuning import INDISTINCT, INSTANT, Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
@@ -175,8 +175,6 @@ def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tu
     own = [person.unchanged[each].mean() for each in (place.silhouette, has_values(place.cells, HEAD)) if each.any()]
     if has_left or not around >= tuning.unchanged_share:
         return _Presence.UNKNOWN
-    if seen.label == LOST and seen.score < tuning.convincing:  # it had changed already
-        return _Presence.POSSIBLE
     if not (summary.is_convincing(tuning) and (returns or max(own, default=1) >= tuning.unchanged_share)):
         return _Presence.POSSIBLE
     is_still = min(own, default=0) >= 1 - tuning.sliver and (returns or around >= 1 - tuning.sliver / 2)

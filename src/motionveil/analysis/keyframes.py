@@ -134,6 +134,15 @@ def frames_of(clips: Iterable[Clip], tuning: Tuning, fences: FenceFinder | None 
             yield Frame(clip.start + index, time, image, picture, motion, is_fading, exposure, fences)
 
 
+def stills_of(clips: Iterable[Clip], fences: FenceFinder | None) -> Iterator[Frame]:
+    """Like `frames_of`, without motion. The frames need not be consecutive."""
+    originals, copies = fork(clips)
+    for original, (clip, exposures) in zip(originals, well_exposed(copies), strict=True):
+        for index, (image, exposure) in enumerate(zip(original.frames, exposures, strict=True)):
+            picture = _picture(clip.frames[index], grid_of(*image.shape[:2]))
+            yield Frame(clip.start + index, float(clip.pts[index]), image, picture, None, False, exposure, fences)
+
+
 def _rounded(before: np.ndarray, now: np.ndarray, seconds: float) -> Float32Array:
     """The flow between two values of `_Recent.way`, in whole steps.
 

@@ -20,7 +20,7 @@ from .keyframes import Frame
 from .opinion import PATCHES, Opinion
 from .tuning import INSTANT, Tuning
 
-SLIVER, LOST = ":sliver", ":lost"  # no template can have these names; the second is for `Foreground`
+SLIVER, LOST = ":sliver", ":lost"  # no template can have these names; the second is for `with_lost_people`
 _PATCHES = 220  # of the first look
 _CLEAR, _FAINT = 0.78, 0.25  # probability that a sliver must reach, and from which a cell beside it is covered
 _RIM = 0.35  # by which DINOv2 errs at outlines

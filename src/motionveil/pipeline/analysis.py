@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
@@ -11,10 +12,13 @@ from math import ceil
 from pathlib import Path
 
 from .._core.atomic_files import check_folder, check_replaceable, locked, move_into_place, remove
+from .._core.concurrency import Stages
 from .._core.errors import InputError, OptionError, OutputError
 from .._core.types import Clip, Inset, Picture
-from ..analysis.analyser import refine
+from ..analysis.analyser import Analyser, refine
 from ..analysis.bars import inset_of
+from ..analysis.foreground import Footage
+from ..analysis.keyframes import Frame
 from ..analysis.sources import Annotated
 from ..imaging import square_size
 from ..rendering.selection import Where
@@ -27,11 +31,13 @@ from ..video import can_reread, file_of, images_in, images_matching, is_pattern,
 from .manifest import file_digest, plain
 from .methods import Wanted, where_in
 from .networks import Networks
+from .rereading import frames_at
 from .runner import OnProgress, Progress, Run, Window
 from .stretches import Workers, record, record_side_by_side
 
 UNFINISHED = ".unfinished"  # appended to the name of a scene until it is complete
 _BARS = 0.02  # share of the time that the search for bars takes, if there are any
+_REREADING = 0.08  # and the search for those who were lost
 
 
 def analyse(
@@ -162,11 +168,26 @@ class Analysis:
                 else:
                     steps = record(analyser.for_video(info), run.stages(run.reader), scene)
                 for done in steps:
-                    run.advance(done - run.done)
-            refine(scene, analyser.tuning)
+                    run.advance(round((1 - _REREADING) * done) - run.done)
+            self._refine(scene, replace(analyser.for_video(info), inset=description.inset), run)
             run.source_file.check()
             on_error.pop_all()
         return scene
+
+    def _refine(self, scene: Scene, analyser: Analyser, run: Run) -> None:
+        """Complete a scene, and the progress."""
+        count, start = next(scene.keyframes(backwards=True)).index + 1, run.done
+        read, stages = itertools.count(1), Stages()
+
+        def frames(times: Sequence[float]) -> Iterator[Frame | None]:
+            for frame in stages(frames_at(times, self.source, self.window, analyser)):
+                run.advance(start + (count - start) * next(read) // (2 * len(times)) - run.done)
+                yield frame
+
+        people = analyser.people if analyser.landmarks and count > 1 else None
+        with stages:
+            refine(scene, analyser.tuning, Footage(frames, people.turned_opinion) if people else None)
+        run.advance(count - run.done)
 
     def _inset(self, run: Run) -> Inset | None:
         """The picture between black bars. This takes a pass of its own, which ends at the first frame without any."""

@@ -67,9 +67,16 @@ class Window:
     strict: bool = False
     frame_rate: Fraction | None = None
 
-    def open(self, source: str | Path | int, *, full_depth: bool = False, planar: bool = False) -> Source:
+    def open(
+        self,
+        source: str | Path | int,
+        *,
+        full_depth: bool = False,
+        planar: bool = False,
+        clip_length: int | None = None,
+    ) -> Source:
         """Open a source with these settings; see `open_source`."""
-        return open_source(source, **vars(self), full_depth=full_depth, planar=planar)
+        return open_source(source, **vars(self), full_depth=full_depth, planar=planar, clip_length=clip_length)
 
 
 @contextmanager

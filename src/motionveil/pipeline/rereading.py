@@ -1,0 +1,53 @@
+"""Reads the keyframes of a video again, forwards or backwards, so that no pixels need to be stored."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from .._core.errors import NoFramesError
+from .._core.types import Clip
+from ..analysis.analyser import Analyser
+from ..analysis.keyframes import Frame
+from .runner import Window
+
+_HELD = 64  # frames that are reversed at a time
+_EARLY = 1e-4  # seconds by which a seek precedes its frame, so that rounding cannot skip it
+
+
+def frames_at(
+    times: Sequence[float], source: str | Path | int, window: Window, analyser: Analyser
+) -> Iterator[Frame | None]:
+    """Yield the frames at times in ascending or descending order; see `Analyser.stills`. Raises InputError.
+
+    Going backwards needs seeks. A frame is None if it has another time after one, as in some damaged files.
+    """
+    if times[0] <= times[-1]:
+        yield from _in_order(times, source, window, analyser)
+        return
+    for first in range(0, len(times), _HELD):
+        part = times[first : first + _HELD][::-1]
+        start = window.start if first + _HELD >= len(times) else max(part[0] - _EARLY, 0)
+        yield from reversed([*_in_order(part, source, replace(window, start=start), analyser)])
+
+
+def _in_order(
+    times: Sequence[float], source: str | Path | int, window: Window, analyser: Analyser
+) -> Iterator[Frame | None]:
+    done = 0
+    with suppress(NoFramesError), window.open(source, planar=True, clip_length=1) as reader:
+        for frame in analyser.stills(_until(times[-1], reader), {*times}):
+            while done < len(times) and times[done] <= frame.time:
+                yield frame if times[done] == frame.time else None
+                done += 1
+    yield from [None] * (len(times) - done)
+
+
+def _until(time: float, clips: Iterable[Clip]) -> Iterator[Clip]:
+    """Stop at the frame of this time. At the end of a damaged file, the reader would repeat its warnings."""
+    for clip in clips:
+        yield clip
+        if float(clip.pts[-1]) >= time:
+            return
