@@ -1,5 +1,5 @@
-# Every target sets up what it needs in .venv, from nothing but Python 3.11 or newer and a package index.
-PYTHON ?= python3
+# Every target sets up what it needs in .venv, from nothing but Python 3.14 or newer and a package index.
+PYTHON ?= $(shell python$$(cat .python-version) -c "" 2>/dev/null && echo python$$(cat .python-version) || echo python3)
 VENV := .venv
 BIN := $(VENV)/bin
 VIDEO ?=
@@ -19,8 +19,8 @@ $(VENV)/test: PACKAGES := --editable '.[test]' --editable './bench[test]'
 $(VENV)/recipes: PACKAGES := --editable '.[test,recipes]'
 $(VENV)/docs: PACKAGES := --editable '.[docs]'
 $(VENV)/demo $(VENV)/test $(VENV)/recipes $(VENV)/docs: pyproject.toml bench/pyproject.toml constraints.txt
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
-		|| { echo "motionveil needs Python 3.11 or newer; say which with: make PYTHON=python3.12"; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' \
+		|| { echo "motionveil needs Python 3.14 or newer; say which with: make PYTHON=python3.15"; exit 1; }
 	@test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
 	@echo "installing into $(VENV) ..."
 	@# Python compiles what is imported; pip would compile all packages whole, which takes longer than to install them.

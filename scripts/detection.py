@@ -7,8 +7,6 @@ heads: those of DIR/heads.json were drawn by hand; tests/golden/heads.json has m
 ellipse in its box is. Clips without a scene in the folder of `fidelity` are analysed for a second around each frame.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

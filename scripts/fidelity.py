@@ -7,19 +7,18 @@ and the boxes of people and objects. Each clip is analysed, and rendered with de
 * Scene changed: pixels that differ by more than 20 levels, and lie more than 3 % of the short side away from people.
 * Flicker: pixels that jump from one frame to the next, although optical flow explains the original there.
 * With ``--detector``: people and objects that DETR finds again in the result, and people that it finds there alone.
-* With ``--fingers``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands finds again in the
-  result, within a fifth of the hand's size of where it finds them in the original. Its pins conflict with ours, so:
-  ``pip install absl-py attrs flatbuffers matplotlib 'protobuf<5' && pip install --no-deps mediapipe==0.10.21``.
+* With ``--fingers PYTHON``, on the clips of DIR/clips/asl instead: finger joints that MediaPipe Hands finds again in
+  the result, within a fifth of the hand's size of where it finds them in the original. PYTHON is the interpreter of
+  an environment with Python 3.12 and ``mediapipe==0.10.21``.
 
 ``--degrade`` first makes the clips dim; dim with a lamp in view; grey and flat; noisy; foggy; veiled by the glare of
 the sun; lit by a spotlight, by sodium lamps or by blue stage light; green as through night vision; or it draws a net or
 bars over them. Use an output folder for each. Scenes and results that are in it already are used again.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
+import subprocess
 import zlib
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
@@ -168,7 +167,7 @@ def degraded(clip: Path, kind: str, folder: Path) -> Path:
     rate = Fraction(capture.get(cv2.CAP_PROP_FPS)).limit_denominator(1001)
     with av.open(copy.with_suffix(".part"), "w", format="mp4") as output:
         stream = output.add_stream("h264", rate, {"crf": "21", "preset": "veryfast"})
-        stream.height, stream.width = frames_at(clip, [0])[0].shape[:2]
+        stream.cctx.height, stream.cctx.width = frames_at(clip, [0])[0].shape[:2]
         while (frame := capture.read()[1]) is not None:
             pixels = degraded_frame(np.ascontiguousarray(frame[..., ::-1], np.uint8), kind, random)
             output.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(pixels[..., ::-1]), "bgr24")))
@@ -255,15 +254,9 @@ def judge_clip(clip: Path, options: argparse.Namespace, networks: motionveil.Net
 
 
 def judge_fingers(clip: Path, options: argparse.Namespace, networks: motionveil.Networks) -> Counter[str]:
-    from mediapipe.python.solutions.hands import Hands
-
     def hands_in(video: Path) -> Iterator[np.ndarray]:
-        """The joints (hands, 21, 2) in every second frame."""
-        with Hands() as estimator:
-            for frame in frames_at(video, range(0, 1000, 2)).values():
-                hands = estimator.process(frame).multi_hand_landmarks or []
-                points = [[(point.x, point.y) for point in hand.landmark] for hand in hands]
-                yield np.reshape(points, (-1, 21, 2)) * frame.shape[1::-1]
+        output = subprocess.check_output([options.fingers, Path(__file__).with_name("hand_joints.py"), video])
+        return (np.reshape(points, (-1, 21, 2)) for points in json.loads(output))
 
     result, counts = options.output / "default" / f"{clip.stem}.mp4", Counter[str]()
     if not result.exists():
@@ -288,7 +281,7 @@ def main() -> None:
     parser.add_argument("-o", "--output", type=Path, required=True)
     parser.add_argument("--detector", nargs="?", const="facebook/detr-resnet-50")
     parser.add_argument("--cover-only", action="store_true", help="do not render; count the exposed people only")
-    parser.add_argument("--fingers", action="store_true")
+    parser.add_argument("--fingers", metavar="PYTHON")
     parser.add_argument("--degrade", choices=DEGRADATIONS)
     options, networks, total = parser.parse_args(), motionveil.Networks(), Counter[str]()
     detect = options.detector and load_detector(options.detector)

@@ -11,8 +11,6 @@ Without --weights the weights of dino_vits8 are used where they are installed, o
 same, and saliency errors are those of a network of this shape with random weights.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import tempfile

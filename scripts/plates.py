@@ -9,8 +9,6 @@ a fifth of their height, and outside ignored places. --sheets writes pictures of
 --degrade simulates poor light, see scripts.fidelity.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Iterator, Sequence

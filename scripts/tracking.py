@@ -11,8 +11,6 @@ they are seen beside each other, and not in each other's arms. Passers-by, who a
 output folder gets a sheet of each clip with a fault. Scenes in it are used again.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """What modules import, for the tests of both packages."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fixtures that every test may use. None of them needs a network connection or data from outside the repository."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The documentation's code runs, and its links lead somewhere."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The main job on real clips: counts, times, sizes and durations as an independent reader finds them."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple

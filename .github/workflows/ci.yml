@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
           cache: pip
           cache-dependency-path: constraints.txt
       - run: make lint
@@ -35,7 +35,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11", "3.12", "3.13", "3.14"]
+        python: ["3.14", "3.15"]
     runs-on: ${{ matrix.os }}
     # Some tests use signals and limits that only Unix has.
     continue-on-error: ${{ matrix.os == 'windows-latest' }}
@@ -47,10 +47,10 @@ jobs:
           python-version: ${{ matrix.python }}
           cache: pip
           cache-dependency-path: constraints.txt
-      # constraints.txt holds the versions that were tested on Linux with Python 3.11; elsewhere the ranges decide.
-      - if: runner.os == 'Linux' && matrix.python == '3.11'
+      # constraints.txt holds the versions that were tested on Linux with Python 3.14; elsewhere the ranges decide.
+      - if: runner.os == 'Linux' && matrix.python == '3.14'
         run: python -m pip install --constraint constraints.txt --editable '.[test,ci]' --editable './bench[test]'
-      - if: runner.os != 'Linux' || matrix.python != '3.11'
+      - if: runner.os != 'Linux' || matrix.python != '3.14'
         run: python -m pip install --editable ".[test]" --editable "./bench[test]"
       - run: python -m pytest --numprocesses auto --dist loadfile -m "not slow and not gpu and not weights"
 
@@ -61,7 +61,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
           cache: pip
           cache-dependency-path: constraints.txt
       - run: make coverage
@@ -76,7 +76,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - run: python -m pip install build twine
       - run: python -m build && python -m build --outdir dist bench
       - run: python -m twine check --strict dist/*
@@ -91,7 +91,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11", "3.14"]
+        python: ["3.14", "3.15"]
     runs-on: ${{ matrix.os }}
     defaults:
       run:
@@ -121,7 +121,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
           cache: pip
           cache-dependency-path: constraints.txt
       - run: make docs

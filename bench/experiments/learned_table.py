@@ -7,8 +7,6 @@ missing. f is f_lambda with lambda = 0.5 (Ilic et al., CVPR 2024, Eq. 6) of the 
 trainings; the last column is how far it is above that of `--base` in each of them.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What several tests of the benchmark need, with the fixtures of the tool's own tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Imports point one way."""
 
-from __future__ import annotations
-
 from importlib.metadata import entry_points, version
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Experiments and results from strangers: one sentence, at once."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ Links in the documentation lead from file to file, so that they work wherever th
 those that leave this folder lead to a page of `PAGES`, to a file that is copied, or nowhere.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from pathlib import Path

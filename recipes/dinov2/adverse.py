@@ -1,7 +1,5 @@
 """Views of people who are hard to see: they lie, tumble or stand behind things, in grey, flat and noisy video."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import cv2

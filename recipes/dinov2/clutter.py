@@ -1,7 +1,5 @@
 """Views of people among things. Without them, whatever is held, or stands near somebody, is taken for a person."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
@@ -128,7 +126,7 @@ def _add_thing(thing: UInt8Array, image: np.ndarray, labels: np.ndarray, random:
     where = (labels == _HAND, outline, ~person)[random.integers(3)]
     places, length = np.argwhere(where | ~where.any()), float(np.exp(random.uniform(np.log(14), np.log(100))))
     centre = places[random.integers(len(places))][::-1] + random.normal(0, 0.3 * length, 2)
-    pixels = placed(thing, length, centre, random.choice([0, random.uniform(0, 360)]), labels.shape[::-1])
+    pixels = placed(thing, length, centre, random.choice(np.array([0, random.uniform(0, 360)])), labels.shape[::-1])
     is_free = ~(person if random.random() < 0.5 else np.isin(labels, (*MEMBERS[HEAD], HEAD, _HAND)))
     blend(image, pixels, is_free, random)
     mask = is_free & (pixels[..., 3] > 127)

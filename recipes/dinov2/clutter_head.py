@@ -1,7 +1,5 @@
 """The third head on frozen DINOv2: a second opinion on people, trained on exact outlines and among things."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import onnx

@@ -3,8 +3,6 @@
 DIR/coco holds ``images``, ``person_keypoints_val2017.json`` and ``instances_val2017.json``.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Views of one person each, and rough masks of them with the faults of the segmenter (Cheng et al., CVPR 2020)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
@@ -36,7 +34,7 @@ def contour_views(outlined: Iterable[Photo], empty: Sequence[Photo], seeds: Iter
             source = sources.get(photo.name.split("/")[0], sources["street"])
             source.append((photo, int(number), cv2.boundingRect((who == number).view(np.uint8))))
     for random in (np.random.default_rng([4, seed]) for seed in seeds):
-        source = sources[random.choice([*_SOURCES], p=[*_SOURCES.values()])]
+        source = sources[random.choice(np.array([*_SOURCES]), p=[*_SOURCES.values()])]
         yield _view([source[each] for each in random.integers(len(source), size=2)], empty, random)
 
 
@@ -80,7 +78,7 @@ def _cropped(somebody: _Somebody, random: np.random.Generator) -> tuple[np.ndarr
     is_part = random.random() < 0.12
     side = max(width, height) * (random.uniform(0.5, 1) if is_part else random.uniform(1.1, 1.7))
     centre = (left, top) + random.normal(0.5, 0.2 if is_part else 0.07, 2) * (width, height)
-    angle = random.choice([0, random.normal(0, 0.3), random.uniform(0, 2 * np.pi)], p=[0.55, 0.3, 0.15])
+    angle = random.choice(np.array([0, random.normal(0, 0.3), random.uniform(0, 2 * np.pi)]), p=[0.55, 0.3, 0.15])
     matrix = Square(centre.astype(np.float32), side, angle).matrix(2 * CONTOUR_PIXELS)
     border = cv2.BORDER_REPLICATE if photo.domain == "street" else cv2.BORDER_CONSTANT  # these are narrow
     image, who = (

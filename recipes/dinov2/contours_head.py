@@ -1,7 +1,5 @@
 """The fifth head on frozen DINOv2: the exact outline of the person whom a rough mask shows."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

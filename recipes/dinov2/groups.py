@@ -1,7 +1,5 @@
 """Views of people who touch, as `motionveil.analysis.groups` looks at them, labelled with the owner of each cell."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -62,7 +60,7 @@ def _view(host: Somebody, donor: Somebody | None, random: np.random.Generator) -
     whole = np.array(host.photo.labels.shape[::-1])
     scale = max(size / host.size, 0.9 * (extent / whole).max())
     centre = (extent * random.normal(0.5, 0.1, 2)).clip(extent - scale * (whole - host.centre), scale * host.centre)
-    angle = random.choice([0, random.normal(0, 12), random.uniform(0, 360)], p=[0.68, 0.24, 0.08])
+    angle = random.choice(np.array([0, random.normal(0, 12), random.uniform(0, 360)]), p=[0.68, 0.24, 0.08])
     image, who, parts = _placed(host, centre, scale, angle, extent)
     if donor is not None:
         size, side = scale * host.size, np.sign(extent[0] * random.uniform(0.3, 0.7) - centre[0])

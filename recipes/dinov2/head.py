@@ -1,7 +1,5 @@
 """The head on frozen DINOv2: for each cell, whether it shows a person and which part, and which way is up for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Views of people with things that they hold, throw or kick. What they wear is part of them."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -59,7 +57,7 @@ def held_views(
         if kind < len(places):
             image, labels = _around(*places[kind][random.integers(len(places[kind]))], patches, random)
         else:
-            source = sources[random.choice([*_SOURCES], p=[*_SOURCES.values()])]
+            source = sources[random.choice(np.array([*_SOURCES]), p=[*_SOURCES.values()])]
             image, labels, _ = close_up(source[random.integers(len(source))], (patches * PATCH,) * 2, random, (2, 12))
         if THING not in labels and random.random() < (0.12 if is_poor else 0.55):
             _paste(image, labels, things, sources["street"] + sources["wild"], random)
@@ -96,7 +94,7 @@ def _around(
     """The pixels and the labels of a view of a square with its surroundings."""
     side = np.clip(square.side * np.exp(random.uniform(*np.log(_CONTEXTS[patches]))), 5 * patches, min(photo.who.shape))
     centre = (square.centre + random.normal(0, 0.12 * side, 2)).clip(side / 2, photo.who.shape[::-1] - side / 2)
-    angle, pixels = random.choice([0, random.normal(0, 0.5)]), patches * PATCH
+    angle, pixels = random.choice(np.array([0, random.normal(0, 0.5)])), patches * PATCH
     matrix, flip = Square(centre, side, angle).matrix(3 * pixels), random.choice([-1, 1])
     image, who = (
         cv2.warpAffine(each, matrix, (3 * pixels,) * 2, None, cv2.WARP_INVERSE_MAP | flags, cv2.BORDER_REFLECT)[
@@ -192,7 +190,7 @@ def _add(pixels: UInt8Array, label: int, image: np.ndarray, labels: np.ndarray, 
     places, root = np.argwhere(where | ~where.any()), np.exp(random.uniform(np.log(13), np.log(55)))
     length = min(120.0, root * max(pixels.shape[:2]) / (1 + np.count_nonzero(pixels[..., 3])) ** 0.5)
     centre = places[random.integers(len(places))][::-1] + random.normal(0, 0.2 * length, 2)
-    pixels = placed(pixels, length, centre, random.choice([0, random.uniform(0, 360)]), labels.shape[::-1])
+    pixels = placed(pixels, length, centre, random.choice(np.array([0, random.uniform(0, 360)])), labels.shape[::-1])
     if random.random() < 0.3:
         pixels = streaked(pixels, np.rint(random.normal(0, 0.06 * root, 2)).clip(-6, 6).astype(int))
     is_free = ~(labels == HAND, person)[int(random.random() < 0.15)]

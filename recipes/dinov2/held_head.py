@@ -1,7 +1,5 @@
 """The fourth head on frozen DINOv2: the outlines of things that people hold."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional

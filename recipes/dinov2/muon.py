@@ -1,7 +1,5 @@
 """Muon (Jordan et al., 2024). That of PyTorch takes no convolutions, and needs bfloat16, which many CPUs lack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

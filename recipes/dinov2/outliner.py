@@ -1,7 +1,5 @@
 """The layers with attention that `OwnersHead` and `ClutterHead` have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Outlines come from SAM 2.1 (Ravi et al., 2024), prompted with boxes: hf download facebook/sam2.1-hiera-tiny.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 Cells of one person get embeddings that are close to each other (Fathi et al., 2017, Eq. 1).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

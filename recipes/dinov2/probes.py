@@ -4,8 +4,6 @@ The face detector is right when it finds a face. The pose network takes many bac
 it says that a head is turned away. A forearm is real if that network finds it twice, on what is labelled as an arm.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple

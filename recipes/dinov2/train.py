@@ -3,8 +3,6 @@
 The tokens of all views are computed once, which takes most of the time, and are cached in ``--out``.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
@@ -114,7 +112,7 @@ def train(
         groups = [order[start : start + _BATCH] for start in range(0, len(order), _BATCH)]
         uniform = [group for group in groups if items[group[0]][1].shape == items[group[-1]][1].shape]
         batches += [uniform[index] for index in random.permutation(len(uniform))]
-    head.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+    head.to(memory_format=torch.channels_last)
     optimiser = method(head.parameters(), weight_decay=0.1)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, rate, total_steps=len(batches), pct_start=0.1)
     for batch in tqdm(batches, "training"):

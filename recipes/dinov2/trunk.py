@@ -4,8 +4,6 @@ Input ``images``: (1, H, W, 3) uint8 RGB of any size. Outputs ``tokens_0`` to ``
 the patches, (1, H // 14, W // 14, 384) float32. The arithmetic stays in floats.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Training views of photographs: turned by any angle, close-ups, people laid onto furniture, grey, dark and blurred."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -53,7 +51,10 @@ def sharp_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator
 def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
     """Somebody who tumbles through a room: small, blurred by motion, and in its light. Arguments as `random_view`."""
     rows, columns = _GRIDS[random.integers(len(_GRIDS))]
-    size, angle = (columns * PATCH, rows * PATCH), random.choice([0, random.uniform(0, 2 * np.pi)], p=[0.3, 0.7])
+    size, angle = (
+        (columns * PATCH, rows * PATCH),
+        random.choice(np.array([0, random.uniform(0, 2 * np.pi)]), p=[0.3, 0.7]),
+    )
     rooms = [each for each in empty if each.name.startswith("nyu")] if random.random() < 0.7 else empty
     room, _ = _cropped(rooms[int(random.integers(len(rooms)))], size, 0.0, random)
     image, labels = _cropped(photo, size, angle, random, is_pasted=True)

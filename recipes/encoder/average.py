@@ -4,8 +4,6 @@ The second was trained on from the first. What both found is kept, and what only
 half: the mean finds more than either (Wortsman et al., Robust fine-tuning of zero-shot models, CVPR 2022).
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Photographs of COCO (Lin et al., ECCV 2014), with labels made from silhouettes and joints."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Sequence

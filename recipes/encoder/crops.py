@@ -1,7 +1,5 @@
 """The augmentation: endless random training crops of photographs with a label per pixel."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from fractions import Fraction
@@ -316,17 +314,17 @@ class CropMaker:
         before = cv2.warpAffine(image, shift, image.shape[1::-1], borderMode=cv2.BORDER_REFLECT)
         with av.open(file, "w", format="mp4") as film:
             stream = film.add_stream("libx264", rate=25)
-            stream.width, stream.height, stream.pix_fmt = image.shape[1], image.shape[0], "yuv420p"
+            stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = image.shape[1], image.shape[0], "yuv420p"
             stream.time_base = Fraction(1, 25)
-            stream.thread_count = 1
-            stream.options = {"preset": "ultrafast", "crf": str(int(self._uniform(24, 42)))}
+            stream.cctx.thread_count = 1
+            stream.cctx.options = {"preset": "ultrafast", "crf": str(int(self._uniform(24, 42)))}
             for frame in (before, image):
                 picture = np.ascontiguousarray(frame, np.uint8)
                 film.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
             film.mux(stream.encode())
         file.seek(0)
         with av.open(file, "r") as film:
-            film.streams.video[0].thread_count = 1
+            film.streams.video[0].cctx.thread_count = 1
             return np.asarray([frame.to_ndarray(format="rgb24") for frame in film.decode(video=0)][-1], np.uint8)
 
     def crop(self, size: int) -> tuple[UInt8Array, UInt8Array]:

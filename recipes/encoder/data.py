@@ -4,8 +4,6 @@ DIR, as everywhere in this recipe, holds ``parts``, ``parts_indoor`` and ``wild`
 person by photograph, [score, x0, y0, x1, y1] in pixels; see the model card for what they are.
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from collections.abc import Iterator, Mapping

@@ -4,8 +4,6 @@ Measures the encoder that ships with the package, through its own interface, on 
 training. Intersection over union of the pixels with saliency >= 0.5 and those with the label, summed over photos.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections.abc import Callable, Iterable

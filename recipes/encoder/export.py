@@ -7,8 +7,6 @@ every descriptor to any of the templates.
 Most convolutions then work on 8-bit integers, see `rounding`; the others have weights of 16 bits.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Networks as ONNX graphs, written node by node, and read again to train them further."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What training minimises: arithmetic on cosines and labels."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional

@@ -1,7 +1,5 @@
 """The embedded encoder: EfficientNet-lite0 with top-down fusion to stride 4 (torch; used for training only)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple, cast

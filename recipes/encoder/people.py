@@ -6,8 +6,6 @@ For every cell it predicts whether somebody is there, whether that is their cent
 and `train_people` alone.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

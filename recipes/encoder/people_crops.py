@@ -1,7 +1,5 @@
 """What the detector of people learns from: random crops of photographs, and whose boxes are in them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

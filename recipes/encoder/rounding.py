@@ -6,8 +6,6 @@ keep 16-bit floats: rounding the first depthwise one alone changes the descripto
 seven layers after it together, and with the third, fewer people in rooms are found.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -5,8 +5,6 @@ its n-th annotation is visible, and 0 elsewhere. Annotations without polygons ar
 2024), prompted with their box and joints: hf download facebook/sam2.1-hiera-tiny. Existing files are kept.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ copy; with ``--anew``, from the weights of EfficientNet-lite0 in the package ``e
 Checkpoints are written as it goes; the same command continues from the last one.
 """
 
-from __future__ import annotations
-
 import argparse
 import copy
 import json

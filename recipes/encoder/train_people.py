@@ -5,8 +5,6 @@ what it costs in `train`. It is slow on processors without bfloat16.
 DIR/people_detector.onnx is written as it goes; ``--start`` continues from such a file.
 """
 
-from __future__ import annotations
-
 import argparse
 import copy
 import time

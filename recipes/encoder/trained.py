@@ -1,7 +1,5 @@
 """All networks that are trained together."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 

@@ -1,7 +1,5 @@
 """Draws chain-link fences, nets, bars and rails onto crops of photographs, and captions and seams that are none."""
 
-from __future__ import annotations
-
 from itertools import pairwise, product
 from string import ascii_letters, ascii_lowercase, digits
 from typing import NamedTuple
@@ -62,7 +60,7 @@ def _crop(photo: Photo, random: np.random.Generator) -> tuple[np.ndarray, np.nda
 def _split_screen(photo: Photo, random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
     """Like `_crop`, with the tiles of a video call or a wall of cameras, some of them blank."""
     image, people = np.full((SIZE, SIZE, 3), random.uniform(0, 50), np.float32), np.zeros((SIZE, SIZE), bool)
-    steps, gap = random.integers(55, 200, 2), max(0, random.integers(-4, 5))
+    steps, gap = random.integers(55, 200, 2), max(0, int(random.integers(-4, 5)))
     rows, columns = (sorted({0, *range(random.integers(step), SIZE, step), SIZE}) for step in steps)
     for (top, bottom), (left, right) in product(pairwise(rows), pairwise(columns)):
         if random.random() < 0.8:
@@ -73,7 +71,9 @@ def _split_screen(photo: Photo, random: np.random.Generator) -> tuple[np.ndarray
 
 def _caption(random: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
     """Colours (n, n, 3) from 0 to 255 and opacity (n, n) from 0 to 1 of a line of text, often on a band."""
-    alphabet = random.choice([ascii_lowercase, ascii_letters, ascii_letters.upper(), digits + "::--"]) + "    "
+    alphabet = (
+        random.choice(np.array([ascii_lowercase, ascii_letters, ascii_letters.upper(), digits + "::--"])) + "    "
+    )
     text, font = "".join(random.choice([*alphabet], random.integers(3, 30))), int(random.choice([0, 2, 3]))
     scale, (left, bottom) = _log_uniform(0.25, 1.3, random), random.integers((-30, 5), (SIZE - 30, SIZE)).tolist()
     letters, band = np.zeros((2, SIZE, SIZE), np.uint8)

@@ -1,7 +1,5 @@
 """A small U-Net (Ronneberger et al., MICCAI 2015) that finds the pixels of fences."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Train the network that finds fences: ``python -m recipes.fences.train --data DIR --out FILE``."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -61,7 +59,7 @@ def main() -> None:
     torch.manual_seed(0)
     photos = [each for each in load_photos(arguments.data, "train") if not any(n in each.name for n in _WITH_FENCES)]
     photos = [each for index, each in enumerate(photos) if each.domain != "indoor" or index % 6 == 0]  # one office
-    network = FenceNetwork().to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+    network = FenceNetwork().to(memory_format=torch.channels_last)
     losses = []
     for step, loss in enumerate(tqdm(train(network, photos, arguments.steps), total=arguments.steps, mininterval=5), 1):
         losses.append(loss)

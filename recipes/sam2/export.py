@@ -4,8 +4,6 @@ Ravi et al., ICLR 2025. For the inputs and outputs, see `motionveil.networks.sam
 left out. The arithmetic stays in floats.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import math

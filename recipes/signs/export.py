@@ -1,7 +1,5 @@
 """Write the trained network and its templates: ``python -m recipes.signs.export --out DIR``, DIR as for training."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Words in many fonts and scripts."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from pathlib import Path
 
@@ -83,7 +81,7 @@ def word(generator: np.random.Generator, script: str) -> str:
     if kind < 0.4:
         return "".join(generator.choice(list(SCRIPTS["latin"]), length))
     start = int(generator.integers(2))
-    letters = [generator.choice(list(_VOWELS if (n + start) % 2 else _CONSONANTS)) for n in range(length)]
+    letters = [str(generator.choice(list(_VOWELS if (n + start) % 2 else _CONSONANTS))) for n in range(length)]
     made = "".join(letters)
     return made.upper() if generator.random() < 0.45 else made.capitalize() if generator.random() < 0.5 else made
 

@@ -1,7 +1,5 @@
 """The network that finds signs: the finer half of EfficientNet-lite0, with top-down fusion to stride 4 (torch)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

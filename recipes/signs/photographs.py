@@ -1,7 +1,5 @@
 """The photographs onto which signs are drawn. What they show by themselves must not count as background."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

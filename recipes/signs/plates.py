@@ -1,7 +1,5 @@
 """Number plates in the layouts of many countries, with numbers that are drawn at random."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the network learns from: photographs with words and number plates, and with what resembles them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -185,7 +183,7 @@ class SceneMaker(CropMaker):
             axes = (max(2, int(x * self._uniform(0.2, 0.6))), max(2, int(rows * self._uniform(0.08, 0.3))))
             at = int(self.generator.integers(rows))
             for middle in (x // 3, columns - x // 3):
-                cv2.ellipse(image, (middle, at), axes, 0, 0, 360, (*lamp.tolist(), 255.0), -1)
+                cv2.ellipse(image, (middle, at), axes, 0, 0, 360, np.append(lamp, 255.0).tolist(), -1)
         np.clip(image, 0, 255, out=image)
         if self._chance(0.5):
             fade = max(3, min(x, y) // 2 * 2 - 1)

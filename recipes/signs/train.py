@@ -4,8 +4,6 @@ DIR holds photographs as `recipes.encoder.data` describes them; words and number
 command continues from the last checkpoint.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 from typing import Any

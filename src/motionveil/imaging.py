@@ -6,7 +6,7 @@ grid: point p of the source lies at p + flow[p] in the target. Sizes are (height
 
 from collections.abc import Sequence
 from functools import lru_cache, reduce
-from typing import Any, TypeVar
+from typing import Any
 
 import cv2
 import numpy as np
@@ -14,8 +14,6 @@ import numpy.typing as npt
 
 from ._core.planar import Planar, PlanarFrames, resized
 from ._core.types import Float32Array, Frames, Mask, Picture, UInt8Array
-
-Map = TypeVar("Map", bound=np.ndarray[Any, Any])
 
 
 def stack(pictures: Sequence[Any]) -> Frames:
@@ -48,7 +46,7 @@ def resize_grey(frame: Picture, size: tuple[int, ...]) -> UInt8Array:
     return cv2.cvtColor(resize_image(frame, size), cv2.COLOR_RGB2GRAY)
 
 
-def resize_map(values: Map, size: tuple[int, ...]) -> Map:
+def resize_map[Map: np.ndarray](values: Map, size: tuple[int, ...]) -> Map:
     """Resize a map (h, w, ...): bilinear, or by nearest neighbour if it holds uint8 labels."""
     method = cv2.INTER_NEAREST_EXACT if values.dtype == np.uint8 else cv2.INTER_LINEAR
     return values if values.shape[:2] == size[:2] else cv2.resize(values, size[1::-1], interpolation=method)
@@ -71,18 +69,18 @@ def pixel_grid(height: int, width: int) -> Float32Array:
     return grid
 
 
-def sample(values: Map, points: Float32Array, *, nearest: bool = False) -> Map:
+def sample[Map: np.ndarray](values: Map, points: Float32Array, *, nearest: bool = False) -> Map:
     """Sample a map (h, w, ...) at points (H, W, 2). Beyond its edge, the edge continues."""
     method = cv2.INTER_NEAREST if nearest else cv2.INTER_LINEAR
     return cv2.remap(values, points, None, method, borderMode=cv2.BORDER_REPLICATE)
 
 
-def smooth(values: Map, sigma: float, width: int = 0) -> Map:
+def smooth[Map: np.ndarray](values: Map, sigma: float, width: int = 0) -> Map:
     """A Gaussian blur that continues the edge. width: the odd width of the filter; 0 for as much as it needs."""
     return cv2.GaussianBlur(values, (width, width), sigma, borderType=cv2.BORDER_REPLICATE)
 
 
-def dilate(values: Map, radius: float) -> Map:
+def dilate[Map: np.ndarray](values: Map, radius: float) -> Map:
     """The maximum of a map or mask (h, w) within a radius, of at least 1 pixel unless it is 0."""
     is_mask = values.dtype == np.bool_
     return (

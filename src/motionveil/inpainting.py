@@ -1,7 +1,5 @@
 """Fills holes from their surroundings. Nothing depends on the values in a hole."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

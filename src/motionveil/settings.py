@@ -1,7 +1,5 @@
 """How people are found, and what replaces them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Keyframes, tracking and refinement, on films in which it is known who is where."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """Bodies and hands that the segmenter has lost, and limbs that it has split off."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """DINOv2 corrects the outlines and parts of people in close-up."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A close look adds to the cover of those who are seen in part, and never takes from it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """DINOv2 must once see somebody where only the segmenter does."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

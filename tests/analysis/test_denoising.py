@@ -41,7 +41,7 @@ def error(frames: UInt8Array, clean: UInt8Array) -> float:
 @pytest.mark.parametrize("speed", [0, 3])
 def test_most_noise_is_removed_from_every_frame(speed: int) -> None:
     clean = pan(speed)
-    assert max(map(error, result(noisy(clean)), clean)) < 4.5
+    assert max(map(error, result(noisy(clean)), clean, strict=False)) < 4.5
 
 
 @pytest.mark.parametrize("speed", [0, 3])
@@ -91,7 +91,7 @@ def test_stripes_in_a_single_frame_do_not_fade() -> None:
 
 def test_repeated_frames_are_denoised_alike() -> None:
     clean = pan(0, count=4)
-    assert max(map(error, result(noisy(clean).repeat(5, 0))[2:-2], clean.repeat(5, 0)[2:-2])) < 6.5
+    assert max(map(error, result(noisy(clean).repeat(5, 0))[2:-2], clean.repeat(5, 0)[2:-2], strict=False)) < 6.5
 
 
 def test_unrelated_frames_are_not_mixed() -> None:

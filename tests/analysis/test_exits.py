@@ -1,7 +1,5 @@
 """A head that leaves the frame for a moment does not stick to its edge."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -84,7 +82,7 @@ def test_between_keyframes_each_path_from_a_head_or_a_former_one_is_covered() ->
 def test_a_signer_s_head_is_not_drawn_when_the_camera_pans_off_it(data_dir: Path, tmp_path: Path) -> None:
     with av.open(tmp_path / "pan.mp4", "w") as output:
         stream = output.add_stream("h264", 25)
-        stream.width, stream.height = 260, 480
+        stream.cctx.width, stream.cctx.height = 260, 480
         for index, frame in frames_at(data_dir / "clips" / "asl" / "book.mkv", range(56)).items():
             left = round(170 + 210 * np.sin(np.pi * np.clip((index - 10) / 36, 0, 1)) ** 2)  # her head is at 300
             output.mux(stream.encode(av.VideoFrame.from_ndarray(frame[:, left : left + 260].copy(), "rgb24")))

@@ -1,7 +1,5 @@
 """Closer looks at what DINOv2 sees only faintly."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """Landmarks that are not found move with the picture."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Somebody stands in a room, lies down, and is lost. A stand-in for DINOv2 takes the darkest level for a person."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -145,7 +143,7 @@ def test_a_shadow_on_a_patterned_floor_is_no_foreground() -> None:
 
 
 def test_a_thing_that_they_have_moved_becomes_background() -> None:
-    moved, passing = ((room((LYING, level)), []) for level in (WOOD, WOOD + 20))
+    moved, passing = ((room((LYING, level)), list[Detection]()) for level in (WOOD, WOOD + 20))
     run = Run([(room(), []), stands(), *[moved] * 160, *[passing] * 5])
     assert run.looks == 3
 

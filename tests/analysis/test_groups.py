@@ -1,7 +1,5 @@
 """A close look tells apart people who touch. Nobody loses cover, and heads and hands keep their names."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -25,7 +25,7 @@ def body(left: int, width: int) -> Detection:
 def test_a_look_that_takes_two_people_for_one_draws_neither_twice() -> None:
     one, two = merged([body(10, 20), body(30, 20)], [body(5, 45)])
     assert one.within(two.box).all()
-    assert (one.silhouette.sum(), two.silhouette.sum()) == (25 * 60, 20 * 60)
+    assert [one.silhouette.sum(), two.silhouette.sum()] == [25 * 60, 20 * 60]
 
 
 def test_a_gap_is_covered_from_both_ends_and_drawn_from_the_nearer() -> None:
@@ -34,7 +34,7 @@ def test_a_gap_is_covered_from_both_ends_and_drawn_from_the_nearer() -> None:
     keyframes = (replace(empty, index=index, times=(0.2 * index,), detections=each) for index, each in enumerate(found))
     forwards = [*carried([*summarise(keyframes, summaries, tuning)], summaries, tuning)]
     (late,) = [*carried(forwards[::-1], summaries, tuning, backwards=True)][1].detections
-    assert ((late.cells > 0).sum(), late.silhouette.sum()) == (80 * 60, 20 * 60)
+    assert [(late.cells > 0).sum(), late.silhouette.sum()] == [80 * 60, 20 * 60]
 
 
 def test_a_hand_in_front_of_somebody_else_stays_a_hand() -> None:

@@ -1,7 +1,5 @@
 """The vote of neighbouring keyframes on what is drawn."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Cells go to the person whom DINOv2 takes for their owner, and nobody loses cover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction

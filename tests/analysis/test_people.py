@@ -1,7 +1,5 @@
 """The embedded networks on frames that they were not trained on."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

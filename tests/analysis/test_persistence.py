@@ -1,7 +1,5 @@
 """Joints, limbs and heads must persist along a track."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Landmarks that no body can have."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Landmarks along a track."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Which track a detection continues."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import permutations

@@ -1,7 +1,5 @@
 """Films of coloured figures in a grey room, and a finder for them, so that tests need no networks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Values that make no sense, for every option of every command: one sentence, never a traceback."""
 
-from __future__ import annotations
-
 import os
 import random
 import signal

@@ -1,7 +1,5 @@
 """Files that are damaged or cut, of kinds whose decoders do not say so; pictures that claim to be enormous."""
 
-from __future__ import annotations
-
 import os
 import struct
 import zlib
@@ -116,8 +114,8 @@ def streamed(path: Path, frames: list[np.ndarray], *, live: bool) -> None:
     options = {"live": "1"} if live else {}
     with av.open(pipe, "w", format="matroska", options=options) as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 128, 96, "yuv420p"
-        stream.codec_context.gop_size = 10
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 128, 96, "yuv420p"
+        stream.cctx.gop_size = 10
         for index, frame in enumerate(frames):
             picture = av.VideoFrame.from_ndarray(frame, format="rgb24")
             picture.pts, picture.time_base = index, Fraction(1, 25)

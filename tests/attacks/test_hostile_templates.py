@@ -1,7 +1,5 @@
 """Template libraries from strangers: refused in one sentence, or harmless; two processes lose nothing of each other."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

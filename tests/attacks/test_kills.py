@@ -1,7 +1,5 @@
 """Processes that are told to end, or killed, at any moment."""
 
-from __future__ import annotations
-
 import os
 import random
 import re

@@ -1,7 +1,5 @@
 """Good files of many formats with bytes changed at random places: used, or refused in one sentence."""
 
-from __future__ import annotations
-
 import random
 import signal
 import types

@@ -1,7 +1,5 @@
 """An input that changes while it is read: the record is about what was read, or says nothing."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Names of files that hold anything, as inputs and as outputs."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

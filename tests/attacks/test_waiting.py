@@ -1,7 +1,5 @@
 """Sources that give nothing: a notice within two seconds, and an interrupt ends it as always."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

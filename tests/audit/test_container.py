@@ -1,7 +1,5 @@
 """What a file holds besides its pictures, against files made with every such thing."""
 
-from __future__ import annotations
-
 import struct
 from fractions import Fraction
 from pathlib import Path
@@ -124,7 +122,7 @@ def test_cover_chapters_attachment(tmp_path: Path, picture: UInt8Array) -> None:
     path = tmp_path / "film.mkv"
     with av.open(str(path), "w") as container:
         stream: Any = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 80, 60, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 80, 60, "yuv420p"
         container.add_attachment("cover.jpg", "image/jpeg", encoded(picture, ".jpg"))
         container.add_attachment("notes.txt", "text/plain", b"who is who")
         container.set_chapters(

@@ -1,7 +1,5 @@
 """The command line as a person uses it: what it prints, what it leaves, how it exits."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

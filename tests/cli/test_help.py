@@ -1,7 +1,5 @@
 """Help, suggestions and shell completion of the command line."""
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

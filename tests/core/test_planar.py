@@ -1,7 +1,5 @@
 """Planar frames against plain arithmetic, and against the same frames in RGB."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Streams across threads, and between two readers."""
 
-from __future__ import annotations
-
 import gc
 import threading
 import time

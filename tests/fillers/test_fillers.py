@@ -1,7 +1,5 @@
 """What each filler shows: cases with a known answer. What all of them hold is in test_contract.py."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

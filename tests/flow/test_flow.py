@@ -1,7 +1,5 @@
 """Flow estimators, and the motion of a stream."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

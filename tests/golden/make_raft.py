@@ -10,8 +10,6 @@ raft_torchvision.json  names and shapes of torchvision's parameters
 The frames themselves are not kept, only where they are found and what they must add up to.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import importlib

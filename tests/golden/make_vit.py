@@ -7,8 +7,6 @@ this file. --compare: runs motionveil's own network at every setting too, on ViT
 difference (minutes).
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import types

@@ -1,7 +1,5 @@
 """Weights and images that the golden values were made with: from numpy's generators, which never change."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 

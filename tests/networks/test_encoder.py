@@ -1,7 +1,5 @@
 """The embedded encoder and the engine that runs it."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 

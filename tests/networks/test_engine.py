@@ -1,7 +1,5 @@
 """Engines: torch modules converted and kept; and what they refuse."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

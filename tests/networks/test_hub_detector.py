@@ -1,7 +1,5 @@
 """Detectors of the hub, here a tiny one with random weights."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

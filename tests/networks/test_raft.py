@@ -1,7 +1,5 @@
 """RAFT against the code of its authors and torchvision's, and what its estimator must hold."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The vision transformer: equal to the authors' code, whatever the facet, layer, stride and size."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

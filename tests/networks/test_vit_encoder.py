@@ -1,7 +1,5 @@
 """Descriptors of frames by a vision transformer: resampling, placement, templates, the published options."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Weights: found, fetched from a server on this machine, imported, verified; and what goes wrong with that."""
 
-from __future__ import annotations
-
 import hashlib
 import http.server
 import io

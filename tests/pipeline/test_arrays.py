@@ -1,7 +1,5 @@
 """Arrays in and out, for programs that read and write video themselves."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

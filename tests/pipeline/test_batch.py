@@ -1,7 +1,5 @@
 """Folders of videos: the tree is kept, what is complete is not done again."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

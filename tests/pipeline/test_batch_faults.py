@@ -1,7 +1,5 @@
 """Batches whose workers, driver or disk fail: after a rerun everything is there, whole, and made once."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sqlite3

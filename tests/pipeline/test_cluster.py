@@ -1,7 +1,5 @@
 """Batches on Ray: the same files as without, whoever is killed."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

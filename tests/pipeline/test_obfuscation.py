@@ -1,7 +1,5 @@
 """The main job through the Python interface."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Everybody in a video is listed with their numbers."""
 
-from __future__ import annotations
-
 import stat
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Keyframes are read again in either direction."""
 
-from __future__ import annotations
-
 import warnings
 from pathlib import Path
 

@@ -48,8 +48,8 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path, gaps = tmp_path_factory.mktemp("input") / "film.mkv", np.random.default_rng(0).choice([10, 20, 120], 80)
     with av.open(path, "w") as file:
         video, audio = file.add_stream("h264", options={"crf": "10"}), file.add_stream("aac", rate=8000)
-        video.height, video.width = SIZE
-        video.codec_context.time_base = Fraction(1, 1000)
+        video.cctx.height, video.cctx.width = SIZE
+        video.cctx.time_base = Fraction(1, 1000)
         for pixels, time in zip(film(80, (RED, lambda t: 20 + t), (BLUE, lambda t: 200)), gaps.cumsum(), strict=True):
             frame = av.VideoFrame.from_ndarray(pixels)
             frame.pts = int(time - gaps[0])
@@ -73,7 +73,7 @@ def _frames(path: Path) -> UInt8Array:
 
 def _times(path: Path) -> list[tuple[int, int]]:
     with av.open(path) as file:
-        return sorted((each.stream.index, each.pts) for each in file.demux() if each.pts is not None)
+        return sorted((each.stream_index, each.pts) for each in file.demux() if each.pts is not None)
 
 
 def _check_same(source: Path, target: Path, workers: Workers, **options: Any) -> None:

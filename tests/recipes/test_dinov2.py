@@ -1,7 +1,5 @@
 """The heads on DINOv2 learn, and are written as they were trained."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

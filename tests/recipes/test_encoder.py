@@ -1,7 +1,5 @@
 """How the embedded encoder is trained and written: labels, losses, and the graph."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

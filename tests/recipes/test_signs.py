@@ -1,7 +1,5 @@
 """What the network that finds text and number plates learns from, and how it is written."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

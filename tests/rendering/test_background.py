@@ -1,7 +1,5 @@
 """The clean plate."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -1,7 +1,5 @@
 """The order of figures from back to front."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -48,7 +48,7 @@ def test_fingers_are_found_again_in_the_figure(clip: Clip, scene: Scene) -> None
     assert person.keypoints is not None
     hand = max((person.keypoints[each, :2] for each in HANDS), key=np.ptp) * clip.frames.shape[1] / keyframe.grid[0]
     size, (x, y) = float(np.ptp(hand, axis=0).max()), hand[9] - hand[0]
-    square = Square((hand.min(0) + hand.max(0)) / 2, 2 * size, float(np.arctan2(x, -y)))
+    square = Square(np.asarray((hand.min(0) + hand.max(0)) / 2, np.float32), 2 * size, float(np.arctan2(x, -y)))
     found, _ = LandmarkEstimator().hand(drawn(StandIn(seed=1), clip), square)
     assert np.median(np.linalg.norm(found[:, :2] - hand, axis=1)) < 0.2 * size
 

@@ -1,7 +1,5 @@
 """Figures that are out of focus, or dissolve."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Masks from files: matched frame by frame, and refused where they do not fit."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Areas that are drawn: which pixels, and when."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

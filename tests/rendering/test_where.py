@@ -1,7 +1,5 @@
 """Where to replace, as it is said in Python and on the command line."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Scenes as files: analyse once, render often."""
 
-from __future__ import annotations
-
 import os
 import random
 import sqlite3

@@ -1,7 +1,5 @@
 """Templates of objects: what they match, what they must not, and how they are hidden."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

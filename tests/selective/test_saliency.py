@@ -1,7 +1,5 @@
 """Eq. 1 to 5 against plain arithmetic."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

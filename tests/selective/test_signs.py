@@ -1,7 +1,5 @@
 """The network that finds text and number plates."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Templates and libraries."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from pathlib import Path

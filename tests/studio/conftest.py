@@ -1,7 +1,5 @@
 """A studio that runs, and a browser of a few lines that talks to it."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

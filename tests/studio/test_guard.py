@@ -1,7 +1,5 @@
 """Nobody gets in but the browser with the key, and nothing of it leaks."""
 
-from __future__ import annotations
-
 import pytest
 
 from .conftest import Start, Visitor

@@ -1,7 +1,5 @@
 """Tiny videos for tests, made with PyAV alone so that reader and writer are judged by something else."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 from pathlib import Path
@@ -74,15 +72,15 @@ def make_film(
         container.metadata.update(metadata or {})
         stream = cast("av.VideoStream", container.add_stream(codec, rate=rate))
         first = frames[0]
-        stream.width, stream.height = (
+        stream.cctx.width, stream.cctx.height = (
             (first.width, first.height) if isinstance(first, av.VideoFrame) else first.shape[1::-1]
         )
-        stream.pix_fmt = pixel_format
-        context = stream.codec_context
+        stream.cctx.pix_fmt = pixel_format
+        context = stream.cctx
         clock = Fraction(1, 1000) if codec == "mpeg4" else Fraction(1, 90000)
         counted = path.suffix in (".avi", ".h264", ".hevc", ".m4v") or codec == "mpeg2video"
         context.time_base = 1 / Fraction(rate) if counted else clock
-        context.options = options if options is not None else ({"qp": "4"} if codec == "libx264" else {})
+        context.options = {**options} if options is not None else ({"qp": "4"} if codec == "libx264" else {})
         for name, value in (tags or {}).items():
             setattr(context, name, value)
         if rotation is not None:

@@ -1,7 +1,5 @@
 """What cannot be read says so in one sentence that names it."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 
@@ -104,7 +102,7 @@ def test_sound_only(tmp_path: Path) -> None:
 def test_no_frames(tmp_path: Path) -> None:
     with av.open(str(tmp_path / "a.mkv"), "w") as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height = 32, 32
+        stream.cctx.width, stream.cctx.height = 32, 32
         container.start_encoding()
     assert "a.mkv contains no frames" in complaint(tmp_path / "a.mkv")
 

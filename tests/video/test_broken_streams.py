@@ -1,7 +1,5 @@
 """Recordings as they are found: further tracks, joined, jumping, damaged, of several sizes; all frames, or a notice."""
 
-from __future__ import annotations
-
 import warnings
 from fractions import Fraction
 from pathlib import Path
@@ -48,8 +46,8 @@ def film_beside(path: Path, count: int, *others: str) -> Path:
         if "font" in others:
             container.add_attachment("a.ttf", "application/x-truetype-font", b"font")
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 48, 32, "yuv420p"
-        stream.codec_context.options = {"bf": "3", "qp": "4"}
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 48, 32, "yuv420p"
+        stream.cctx.options = {"bf": "3", "qp": "4"}
         if "timecode" in others:
             stream.metadata["timecode"] = "10:11:12:00"
         if audio is not None:
@@ -214,10 +212,12 @@ def test_a_second_video_is_reported(tmp_path: Path) -> None:
     with av.open(str(path), "w") as container:
         streams = [container.add_stream("libx264", rate=25) for _ in range(2)]
         for stream, size in zip(streams, (64, 32), strict=True):
-            stream.width, stream.height, stream.pix_fmt = size, size, "yuv420p"
+            stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = size, size, "yuv420p"
         for stream in streams:
             for index in range(5):
-                frame = av.VideoFrame.from_ndarray(np.zeros((stream.height, stream.width, 3), np.uint8), "rgb24")
+                frame = av.VideoFrame.from_ndarray(
+                    np.zeros((stream.cctx.height, stream.cctx.width, 3), np.uint8), "rgb24"
+                )
                 frame.pts, frame.time_base = index, INTERVAL
                 container.mux(stream.encode(frame))
             container.mux(stream.encode(None))
@@ -282,8 +282,8 @@ def test_anamorphic_pictures_keep_their_shape(tmp_path: Path, size: Any, aspect:
     path = tmp_path / "a.mp4"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 720, 576, "yuv420p"
-        stream.codec_context.sample_aspect_ratio = Fraction(64, 45)
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 720, 576, "yuv420p"
+        stream.cctx.sample_aspect_ratio = Fraction(64, 45)
         container.mux(stream.encode(av.VideoFrame.from_ndarray(np.zeros((576, 720, 3), np.uint8), "rgb24")))
         container.mux(stream.encode(None))
     with open_source(path, size=size) as source:

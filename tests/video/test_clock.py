@@ -1,7 +1,5 @@
 """Times that are missing, jumbled or start again."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import av

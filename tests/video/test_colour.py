@@ -1,7 +1,5 @@
 """Colours of constant frames against the formulas of the ITU, computed here."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import av

@@ -1,7 +1,5 @@
 """Ten bits and high dynamic range, kept from a film to its result: colours, tags, levels, what is covered."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

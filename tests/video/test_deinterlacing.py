@@ -1,7 +1,5 @@
 """Interlaced frames become whole pictures; progressive ones are left alone."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

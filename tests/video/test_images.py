@@ -1,7 +1,5 @@
 """Photographs, and folders, patterns and globs of them."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Addresses: what has no end, and what is only far away."""
 
-from __future__ import annotations
-
 import http.server
 import socket
 import threading

@@ -1,7 +1,5 @@
 """Every kind of film that FFmpeg makes here comes in whole and goes out whole: frames, times, colours, length."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

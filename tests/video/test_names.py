@@ -1,7 +1,5 @@
 """Names that mean something to FFmpeg, to printf or to nobody: files are called as people call them."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The eight orientations of a picture, in videos and photographs."""
 
-from __future__ import annotations
-
 import struct
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Photographs as phones and programs make them: tiles, turned, transparent, moving, with colour profiles."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 from fractions import Fraction

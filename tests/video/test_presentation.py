@@ -1,7 +1,5 @@
 """What a player does not show is not read: margins, transparent parts, and the turn that a stream states."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from pathlib import Path

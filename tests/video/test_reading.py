@@ -1,7 +1,5 @@
 """Files in, upright RGB clips with exact times out."""
 
-from __future__ import annotations
-
 import gc
 import subprocess
 import sys

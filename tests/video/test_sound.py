@@ -1,7 +1,5 @@
 """Sound and tags: dropped unless asked for, in step with the pictures when kept."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import cast
@@ -36,10 +34,10 @@ def with_sound(path: Path, codec: str, rate: int) -> Path:
     """Two seconds with a tone from 1 s on, in a codec."""
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", rate=25)
-        stream.width = stream.height = 64
-        stream.pix_fmt = "yuv420p"
+        stream.cctx.width = stream.cctx.height = 64
+        stream.cctx.pix_fmt = "yuv420p"
         audio = cast("av.AudioStream", container.add_stream(codec, rate=rate))
-        audio.codec_context.layout = "mono"
+        audio.cctx.layout = "mono"
         for index, picture in enumerate(numbered(50, 64, 64)):
             frame = av.VideoFrame.from_ndarray(picture, format="rgb24")
             frame.pts, frame.time_base = index, Fraction(1, 25)
@@ -93,6 +91,7 @@ def test_sound_is_cut_with_the_pictures(tmp_path: Path, film: Path, extension: s
 def test_sound_of_a_transport_stream(tmp_path: Path) -> None:
     film = make_film(tmp_path / "in.ts", numbered(50, 64, 64), sound=True)
     with av.open(str(film)) as container:
+        assert container.start_time is not None
         beginning = container.start_time / 1_000_000
     start, _ = tone_begins(copy(film, tmp_path / "out.mkv"))
     assert start == pytest.approx(tone_begins(film)[0] - beginning, abs=0.002)
@@ -146,7 +145,7 @@ def test_sound_is_encoded_where_it_cannot_be_copied(
         )
         assert any(becomes in text for text in notices)
         with av.open(str(made)) as container:
-            assert container.streams.audio[0].codec_context.name.removeprefix("lib") == becomes
+            assert container.streams.audio[0].cctx.name.removeprefix("lib") == becomes
         assert not any(trace in made.read_bytes() for trace in (b"Lavc", b"Lavf6", b"libopus"))
         start, end = tone_begins(made)
         assert start == pytest.approx(begins, abs=0.02)

@@ -1,7 +1,5 @@
 """A result is complete or not there, and harms neither its source nor what was there before."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """What is damaged is used up to the damage, and said once; what is complete raises no alarm."""
 
-from __future__ import annotations
-
 import warnings
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Frames out: colours, times, tags, sizes, judged by PyAV and the formulas of the ITU."""
 
-from __future__ import annotations
-
 import os
 from fractions import Fraction
 from pathlib import Path

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import MISSING, fields
 from math import isfinite
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, TypeVar, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, ClassVar, Literal, get_args, get_origin, get_type_hints
 
 import msgspec
 
@@ -23,7 +23,6 @@ _WORDS = {  # msgspec error phrases → plain wording
     "`array`": "a list", "`object`": "a table", ">= ": "of at least ", "<= ": "of at most ", "> ": "above ",
     "< ": "below ",
 }  # fmt: skip
-Made = TypeVar("Made", bound="TypedSettings")
 
 
 class TypedSettings:
@@ -63,7 +62,7 @@ def checked(value: Any, kind: Any, name: str) -> Any:
     return found if isinstance(value, list) else value  # 1 is not converted to 1.0, because hashes depend on it
 
 
-def read_settings(settings: type[Made], table: Any, where: str) -> Made:
+def read_settings[Made: "TypedSettings"](settings: type[Made], table: Any, where: str) -> Made:
     """Create settings from a TOML table. where: the name of the table in error messages.
 
     Raises OptionError if it is not a table, or for settings that are unknown, missing or invalid.

@@ -1,7 +1,5 @@
 """Whole small trainings of learned obfuscators: what they learn, how they are interrupted, what they are judged on."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable

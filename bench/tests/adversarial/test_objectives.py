@@ -1,7 +1,5 @@
 """The arithmetic of hiding, on cases with a known answer."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

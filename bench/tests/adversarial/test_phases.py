@@ -1,7 +1,5 @@
 """Gates, restarts and the order of phases, on cases with a known answer."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

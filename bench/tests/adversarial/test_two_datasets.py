@@ -1,7 +1,5 @@
 """Actions of one dataset, attributes of another (UCF101 or HMDB51 with VISPR), on small files of the same forms."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

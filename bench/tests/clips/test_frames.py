@@ -1,7 +1,5 @@
 """Decoded clips: the right frames, decoded once, with flat memory, whole or not at all."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import tracemalloc

@@ -1,7 +1,5 @@
 """Which frames and which part of them networks see."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

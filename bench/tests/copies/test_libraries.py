@@ -1,7 +1,5 @@
 """One library of templates for all videos of a dataset, and parts that are not seen."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

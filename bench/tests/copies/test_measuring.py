@@ -1,7 +1,5 @@
 """Colours of a dataset, and overlaps of saliency maps."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

@@ -1,7 +1,5 @@
 """The table of obfuscations, and what is left when people are gone, or only their shape is there."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from fractions import Fraction

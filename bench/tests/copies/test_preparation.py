@@ -1,7 +1,5 @@
 """Obfuscated copies are made once, by content, and by the tool itself."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Selective obfuscations of an experiment's own, masks from a folder, and copies of other programs."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

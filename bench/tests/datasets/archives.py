@@ -1,7 +1,5 @@
 """Small annotation files in the formats of the datasets."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

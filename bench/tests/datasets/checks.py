@@ -1,7 +1,5 @@
 """What must hold for every split of every dataset."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from motionveil_bench.datasets import AnnotatedDataset

@@ -1,7 +1,5 @@
 """The numbers that the official files imply."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Folds that may be pooled, splits that can be learned, and classes that turn into others in a mirror."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Datasets of the lists that their publishers or the research code give, on small files of the same formats."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

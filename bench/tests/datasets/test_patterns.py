@@ -1,7 +1,5 @@
 """Colour frames that lie beside others are read, and known again, by a pattern of their names."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Intervals hold what they promise."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import scipy.stats

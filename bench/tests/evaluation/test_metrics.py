@@ -1,7 +1,5 @@
 """Rates whose values are known beforehand, by hand or from scikit-learn."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import sklearn.metrics

@@ -8,8 +8,6 @@ NAME/variables  names and shapes, as lines of text
 NAME/logits     (2, 10) for the input that `given` makes, with the weights of `weights`
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 import types

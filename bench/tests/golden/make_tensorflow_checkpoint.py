@@ -6,8 +6,6 @@ Needs tensorflow-cpu (2.22), not motionveil. Writes tensorflow.ckpt.* and tensor
 `expected` says what is in it.
 """
 
-from __future__ import annotations
-
 import importlib
 from pathlib import Path
 from typing import Any

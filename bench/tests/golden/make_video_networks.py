@@ -12,8 +12,6 @@ NAME/published   logits for an input of the published size, with the network as 
 Weights and inputs come from `random_networks`. All logits are those before a softmax.
 """
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import sys

@@ -1,7 +1,5 @@
 """Weights and inputs of networks, from names and shapes alone: the same with every version of every library."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """Small networks that tests run in no time."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import torch

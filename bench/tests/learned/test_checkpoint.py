@@ -1,7 +1,5 @@
 """Learned obfuscators as files: whole, exact, and refused in one sentence where they are anything else."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

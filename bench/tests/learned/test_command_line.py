@@ -1,7 +1,5 @@
 """Learned methods from the command line."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What every degradation of the table must hold, and what is true of single ones."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Extreme low resolution: plain averages, and the transforms that training draws from."""
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Networks over videos: sizes, times, cutting, and what does not get through."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path

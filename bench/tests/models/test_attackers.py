@@ -1,7 +1,5 @@
 """The ten attackers of the two-fold evaluation against published counts, and what they have to be attackers."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from itertools import pairwise

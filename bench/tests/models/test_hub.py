@@ -1,7 +1,5 @@
 """Tiny networks of the transformers hub, made here, with random weights."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The benchmark's networks against PyTorchVideo, torchvision and a published C3D, and weights from files."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 from typing import Any

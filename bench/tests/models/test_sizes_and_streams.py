@@ -1,7 +1,5 @@
 """What the published networks do beyond the published input: other sizes, and two streams at once."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

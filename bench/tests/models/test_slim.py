@@ -1,7 +1,5 @@
 """Weights under the names of TF-slim, against what TF-slim computes with them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

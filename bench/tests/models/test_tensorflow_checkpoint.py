@@ -1,7 +1,5 @@
 """Checkpoints that TensorFlow wrote, whole and damaged."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

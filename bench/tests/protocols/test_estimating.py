@@ -1,7 +1,5 @@
 """How long an experiment takes, from a little of it."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from typing import Literal

@@ -1,7 +1,5 @@
 """What is reported about a network."""
 
-from __future__ import annotations
-
 import json
 import warnings
 from dataclasses import asdict

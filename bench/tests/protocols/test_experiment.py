@@ -1,7 +1,5 @@
 """Experiment files, and what is run of them."""
 
-from __future__ import annotations
-
 import tomllib
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Linear probes of pretrained networks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

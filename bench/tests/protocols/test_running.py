@@ -1,7 +1,5 @@
 """A whole small experiment: prepared, trained, judged, interrupted, gone on with."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from concurrent.futures import ProcessPoolExecutor

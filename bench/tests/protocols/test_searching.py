@@ -1,7 +1,5 @@
 """The search for settings of the selective method: what it tries, what it looks at, how it is interrupted."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Rows as a study would leave them, made up with a fixed seed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Figures: what is in them, how they are drawn, and their LaTeX."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from io import BytesIO
 from typing import Any

@@ -1,7 +1,5 @@
 """How learned methods were trained: files, curves, and what is said of them."""
 
-from __future__ import annotations
-
 import json
 from io import BytesIO
 from pathlib import Path

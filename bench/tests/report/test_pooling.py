@@ -1,7 +1,5 @@
 """Folds, seeds, networks: what becomes of many rows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

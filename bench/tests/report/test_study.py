@@ -1,7 +1,5 @@
 """Rows, asked for by what they are about."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

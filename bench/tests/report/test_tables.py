@@ -1,7 +1,5 @@
 """Every table: the right figures in the right places, in every format."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

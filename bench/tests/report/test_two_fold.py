@@ -1,7 +1,5 @@
 """The two-fold evaluation: the strongest of the same attackers, how many they were, and on what they ran."""
 
-from __future__ import annotations
-
 import csv
 import io
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The report as files: whole or not at all, self-contained, and by the command line."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import asdict, replace

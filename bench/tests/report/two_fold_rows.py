@@ -1,7 +1,5 @@
 """Rows of a two-fold evaluation whose figures are known: three methods met ten attackers once, all met one thrice."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A training learns, stops, goes on, and repeats itself."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Settings that make sense, and batches that come out even."""
 
-from __future__ import annotations
-
 import dataclasses
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Two processes train as one does."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

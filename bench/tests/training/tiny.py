@@ -1,7 +1,5 @@
 """A network and clips so small that a training takes a moment."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Trains the tiny network in as many processes as told; each writes what it predicts. Run by a test."""
 
-from __future__ import annotations
-
 import dataclasses
 import sys
 from pathlib import Path

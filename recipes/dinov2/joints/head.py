@@ -1,7 +1,5 @@
 """The network, from tokens and rough masks to the maps of `motionveil.analysis.poses.affinity`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import onnx

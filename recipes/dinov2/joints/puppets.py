@@ -1,7 +1,5 @@
 """People cut out and bent at their joints (Park and Ramanan, 2015). Few in the photographs run, kick or reach."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import cv2
@@ -63,7 +61,7 @@ def puppet_of(body: Body, liveliness: float, random: np.random.Generator) -> Pup
     roots = [each for each in _ROOTS if (body.states[each : each + 6 : 2] == SEEN).all()]
     trunk, pieces = _pieces(image, labels * is_body, points, roots)
     hips, lean = points[HIP : HIP + 2].mean(), random.normal(0, 0.45 * liveliness)
-    matrix = _bent(hips, 1, hips, lean, random.choice([1, random.uniform(0.6, 1.25)]))
+    matrix = _bent(hips, 1, hips, lean, random.choice(np.array([1, random.uniform(0.6, 1.25)])))
     layers, posed = [(0.0, trunk, matrix)], moved(points, matrix)
     angles = _angles(liveliness, random)
     for root in roots:

@@ -1,7 +1,5 @@
 """Labels joints in photographs: those of COCO, and those on which the pose network agrees with its mirror image."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

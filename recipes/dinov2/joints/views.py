@@ -1,7 +1,5 @@
 """Views of one person each that defeat the pose network: turned, blurred, tiny, and behind or beside others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -97,7 +95,9 @@ def _framing(mask: np.ndarray, points: np.ndarray, random: np.random.Generator) 
     if random.random() < 0.12:
         neck, share = points[:ELBOW].mean(), random.uniform(0.55, 0.9)
         centre, side = centre + 1.5 * (1 - share) * ((neck.real, neck.imag) - centre), side * share
-    angle = random.choice([random.normal(0, 0.08), random.normal(0, 0.5), random.uniform(0, 7)], p=[0.55, 0.25, 0.2])
+    angle = random.choice(
+        np.array([random.normal(0, 0.08), random.normal(0, 0.5), random.uniform(0, 7)]), p=[0.55, 0.25, 0.2]
+    )
     matrix = cv2.invertAffineTransform(Square(centre, side, angle).matrix(JOINT_PIXELS))
     stretch = random.choice([-1, 1]) * random.uniform(0.88, 1.2)
     matrix[0] = stretch * matrix[0] + (0, 0, (1 - stretch) * (JOINT_PIXELS - 1) / 2)

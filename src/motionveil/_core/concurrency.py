@@ -9,13 +9,11 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from types import FrameType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 THREADS = "MOTIONVEIL_THREADS"  # environment variable that limits the number of threads of each process
 _TASKS = "/proc/self/task"  # not a `Path`: the command line imports this module before it handles signals
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 
 _POLL = 0.1  # seconds between checks of the stop flag
 _JOIN_TIMEOUT = 2.0  # seconds to wait for all threads at the end
@@ -31,7 +29,7 @@ def thread_limit() -> int | None:
 
 def cores() -> int:
     """The number of cores that this process may use, at least 1 and at most `thread_limit`."""
-    allowed = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    allowed = os.process_cpu_count() or 1
     return min(allowed, thread_limit() or allowed)
 
 
@@ -71,7 +69,7 @@ def _real_time() -> set[int]:
     return found
 
 
-def fork(items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
+def fork[Item](items: Iterable[Item], count: int = 2) -> tuple[Iterator[Item], ...]:
     """Return several independent iterators over one stream, which buffer only the items between them.
 
     Each item is freed immediately, whereas `itertools.tee` frees them in blocks of 57.
@@ -123,14 +121,14 @@ class Stages:
         """Whether a thread did not stop in time, because it is blocked on a source that delivers nothing."""
         return any(thread.is_alive() for thread in self._threads)
 
-    def __call__(self, items: Iterable[Item], /) -> Iterator[Item]:
+    def __call__[Item](self, items: Iterable[Item], /) -> Iterator[Item]:
         buffered: queue.Queue[Any] = queue.Queue(maxsize=self._depth)
         thread = threading.Thread(target=self._produce, args=(items, buffered), name="motionveil-stage", daemon=True)
         self._threads.append(thread)
         thread.start()
         return self._consume(buffered)
 
-    def _produce(self, items: Iterable[Item], buffered: queue.Queue[Any]) -> None:
+    def _produce[Item](self, items: Iterable[Item], buffered: queue.Queue[Any]) -> None:
         end = _End()
         try:
             for item in items:

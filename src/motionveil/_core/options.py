@@ -1,22 +1,19 @@
 """Creates registered classes by name, and checks their options."""
 
-from __future__ import annotations
-
 import inspect
 import types
 import typing
 from collections.abc import Callable, Mapping
 from functools import partial
 from math import isfinite
-from typing import Any, TypeVar
+from typing import Any
 
 from .errors import OptionError
 
-Made = TypeVar("Made")
 _TYPE_NAMES = {float: "a number", int: "an integer", bool: "true or false", str: "a name"}
 
 
-def create(kind: str, table: Mapping[str, Callable[..., Made]], name: str, options: Mapping[str, object]) -> Made:
+def create[Made](kind: str, table: Mapping[str, Callable[..., Made]], name: str, options: Mapping[str, object]) -> Made:
     """Instantiate a registered class by name. Raises OptionError for an unknown name or option."""
     if name not in table:
         raise OptionError(f"unknown {kind} {name!r}; choose from {', '.join(table)}")

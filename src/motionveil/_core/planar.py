@@ -61,7 +61,7 @@ class Planar:
         chroma = (resized(_moved(plane, 1), size) for plane in self.planes[1:])
         return cv2.transform(cv2.merge([self.luma(size), *chroma]), _to_rgb(self.weights, full=False))
 
-    def blended(self, filling: UInt8Array, opacity: npt.NDArray[np.float32]) -> "Planar":
+    def blended(self, filling: UInt8Array, opacity: npt.NDArray[np.float32]) -> Planar:
         """See `imaging.blend`. Luma is unchanged where opacity is 0; so is chroma whose pixels all have opacity 0."""
         share = cv2.convertScaleAbs(opacity, alpha=255)
         left, top, width, height = cv2.boundingRect(share)

@@ -1,7 +1,5 @@
 """Data types shared by all packages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import IntEnum

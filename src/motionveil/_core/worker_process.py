@@ -4,8 +4,6 @@
 to standard output. It exits when standard input is closed, so that no worker outlives its parent process.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import queue
@@ -18,13 +16,12 @@ import traceback
 import warnings
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .atomic_files import remove_all_hidden
 from .concurrency import THREADS, interrupts
 from .errors import MotionveilError
 
-Value = TypeVar("Value")
 _PATIENCE = 10.0  # grace period before a process is killed, in seconds
 
 
@@ -35,7 +32,7 @@ class WorkerDiedError(MotionveilError):
         super().__init__("the process was killed, perhaps for lack of memory")
 
 
-class WorkerProcess(Generic[Value]):
+class WorkerProcess[Value]:
     """A reusable subprocess that runs one function.
 
     Args:
@@ -141,7 +138,7 @@ def _main() -> None:
                     traceback.print_exception(error)
                     error = MotionveilError(f"internal error ({type(error).__name__}: {error}); please report it")
                 send("error", error)
-    except (KeyboardInterrupt, EOFError, BrokenPipeError):
+    except KeyboardInterrupt, EOFError, BrokenPipeError:
         pass
     _exit()
 

@@ -104,7 +104,7 @@ def connected(workers: Workers | None) -> Iterator[Any]:
     try:
         ray = importlib.import_module("ray")  # takes a second
     except ImportError as error:
-        raise DependencyError("--cluster needs Ray: pip install 'motionveil[cluster]'") from error
+        raise DependencyError("--cluster needs Ray: pip install 'motionveil[cluster]', with Python 3.14") from error
     with ExitStack() as stack:
         if not ray.is_initialized():
             _connect(ray, workers)

@@ -1,7 +1,5 @@
 """The stages of the analysis in their order: keyframes, detection, verification, tracking, refinement."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Finds the black bars of a video. They are left out of the analysis, so no frame may show anything in them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import reduce
 

@@ -3,8 +3,6 @@
 So the landmark networks follow those whom the segmenter loses, or sees in pieces: against the light, or in rare poses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import reduce

@@ -4,8 +4,6 @@ The segmenter sees only a piece of them at a time: it takes a fist for a head, t
 their lap. The pose network fails too. DINOv2 sees them whole, and its patches are fine enough at that size.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

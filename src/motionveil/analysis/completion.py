@@ -3,8 +3,6 @@
 DINOv2 looks at them closely. It only adds to the cover, as it can miss somebody altogether who lies on a bed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import reduce

@@ -3,8 +3,6 @@
 The longer such a thing is in view, the likelier is one high score. It stays covered: DINOv2 misses some people too.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from .. import imaging
@@ -42,4 +40,4 @@ class Confirmation:
     def _probability(self, person: Detection, finder: Finder) -> float:
         square = square_of_silhouette(person, _ROOM)
         own, maps = masks_in(square, person, ())[..., 0], self._classifier(finder.crop(square, _CROP), _PATCHES)
-        return float(imaging.resize_map(maps.person, own.shape)[own].sum() / max(1, own.sum()))
+        return float(imaging.resize_map(maps.person, own.shape)[own].sum() / max(1, int(own.sum())))

@@ -3,8 +3,6 @@
 It follows tracking. What somebody loses stays covered as fringe. Heads and hands lose nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

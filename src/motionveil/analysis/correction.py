@@ -1,7 +1,5 @@
 """Finds what a user points at, and follows it through a scene. The results are the patches of `Edit`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise

@@ -4,8 +4,6 @@ Align, merge, then denoise in space (Hasinoff et al., Burst Photography for High
 Mobile Cameras, TOG 2016).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A hand has one owner, but the hand network finds it from every wrist nearby."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 The pose network sees one person at a time. It gives them any arm that lies on them, and straightens one that wraps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations, starmap

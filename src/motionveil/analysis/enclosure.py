@@ -4,8 +4,6 @@ Such a shape is a post, a bag, the dark gap between heads, crossed arms, or a gl
 like none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import takewhile
@@ -76,7 +74,7 @@ def _overlaps(people: Sequence[Detection], grid: tuple[int, int]) -> Iterator[tu
     figures = limbs | silhouettes(bodies, grid)
     for each in shapes:
         own = each.silhouette_in(whole(grid))
-        yield each.track, float((limbs if each.is_hand else figures)[own].sum() / max(1, own.sum()))
+        yield each.track, float((limbs if each.is_hand else figures)[own].sum() / max(1, int(own.sum())))
 
 
 def _enclosure(person: Detection, others: Sequence[Detection]) -> float:
@@ -86,4 +84,4 @@ def _enclosure(person: Detection, others: Sequence[Detection]) -> float:
     own = person.silhouette_in(box)
     rim = dilate(own, _RIM) & ~own
     theirs = [each.silhouette_in(box)[rim] for each in others if intersection(each.box, box)]
-    return float(np.any(theirs, 0).sum() / max(1, rim.sum()))
+    return float(np.any(theirs, 0).sum() / max(1, int(rim.sum())))

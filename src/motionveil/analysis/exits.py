@@ -4,8 +4,6 @@ The pose network squeezes it into the picture, and gaps are bridged within the p
 This is the last stage, so that no cover depends on it: flow may just as well follow a hand that waves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice, product
@@ -39,7 +37,7 @@ def with_exits(keyframes: Iterable[Keyframe], originals: Iterable[Keyframe]) -> 
 
     originals: the same keyframes before smoothing.
     """
-    for now, near in with_context(map(_step, keyframes, originals), _SECONDS):
+    for now, near in with_context(map(_step, keyframes, originals, strict=False), _SECONDS):
         yield replace(now.keyframe, detections=tuple(_with_exit(each, now, near) for each in now.keyframe.detections))
 
 

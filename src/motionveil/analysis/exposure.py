@@ -1,7 +1,5 @@
 """Corrects dim light, coloured light and haze for the analysis. Otherwise the networks miss people."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import reduce
@@ -135,5 +133,8 @@ def well_exposed(clips: Iterable[Clip]) -> Iterator[tuple[Clip, list[Exposure]]]
             (low, high), drift = sorted((gain, gain * light / median)), 2 ** min(abs(time - then) / _DOUBLING, 2)
             exposures.append(wanted._replace(gain=min(max(wanted.gain, low / drift), high * drift)))
             last = time, exposures[-1].gain, median
-        frames, is_dim = map(Exposure.brightened, exposures, clip.frames), any(each.gain > 1 for each in exposures)
+        frames, is_dim = (
+            map(Exposure.brightened, exposures, clip.frames, strict=False),
+            any(each.gain > 1 for each in exposures),
+        )
         yield replace(clip, frames=np.stack([*frames])) if is_dim else clip, exposures

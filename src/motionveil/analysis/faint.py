@@ -3,8 +3,6 @@
 The segmenter misses those who lie or are half hidden, and in a whole frame they span too few patches for DINOv2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import cv2

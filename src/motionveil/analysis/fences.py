@@ -1,7 +1,5 @@
 """Paints over fences, nets and rails for the networks that find people. Behind them, even large people are missed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import cv2

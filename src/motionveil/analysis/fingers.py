@@ -1,7 +1,5 @@
 """A hand keeps its shape for a moment. The hand network finds small or fast hands only now and then."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Landmarks that are not found move with the picture. A straight path would leave whoever jumps or turns back."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ not, but it also finds shadows, doors and chairs. So DINOv2 must see a trace of 
 Somebody who gets up is the same with time reversed, so these sweeps read the video again, in either direction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Covers those whom the networks miss, wholly or in part. These functions sweep over keyframes in either order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import IntEnum

@@ -3,8 +3,6 @@
 DINOv2 looks at each group closely. What somebody loses stays in their fringe, so that doubt about it means covered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
@@ -86,7 +84,7 @@ def _window(person: Detection, people: Sequence[Detection], grid: tuple[int, int
 
 
 def _is_judged(person: Detection, window: Box, patch: float) -> bool:
-    return _size(person) >= _SPANS[0] * patch and person.silhouette_in(window).sum() >= 0.95 * _size(person) ** 2
+    return _size(person) >= _SPANS[0] * patch and int(person.silhouette_in(window).sum()) >= 0.95 * _size(person) ** 2
 
 
 def _redrawn(people: Sequence[Detection], members: Collection[int], view: View, finder: Finder) -> list[Detection]:

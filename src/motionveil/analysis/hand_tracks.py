@@ -3,8 +3,6 @@
 So hands get tracks of their own. One that lasts is drawn once in every keyframe; all others are only covered.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The place, size and turn of a head: from body parts, from joints, from a profile, or from a face."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

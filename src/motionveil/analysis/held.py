@@ -1,7 +1,5 @@
 """What people hold, throw or kick. It stays visible, so it is outlined in every frame, and never guessed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from heapq import nlargest

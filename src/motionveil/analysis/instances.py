@@ -1,7 +1,5 @@
 """Shares out the cells of a close look among people, by clustering embeddings (De Brabandere et al., 2017)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from itertools import combinations, product
@@ -88,8 +86,8 @@ def _matched(
     instances = _instances(modes := modes_of(view.owners), np.any(old, 0), view)
     ious, on_faces = np.zeros((2, len(instances), len(old)))
     for (row, new), (column, mask) in product(enumerate(instances), enumerate(old)):
-        ious[row, column] = (new & mask).sum() / max(1, (new | mask).sum())
-        on_faces[row, column] = (new & faces[column]).sum() / max(1, faces[column].sum())
+        ious[row, column] = (new & mask).sum() / max(1, int((new | mask).sum()))
+        on_faces[row, column] = (new & faces[column]).sum() / max(1, int(faces[column].sum()))
     rows = {column: row for row, column in best_pairs((ious + on_faces) * (ious > _IOU)) if ious[row, column] > _IOU}
     masks = {column: attached(instances[row], old[column]) for column, row in rows.items()}
     for row in sorted({*range(len(modes))} - {*rows.values()}):

@@ -1,7 +1,5 @@
 """Which frames the networks look at. No frame goes unseen: each is a keyframe, or is explained by its neighbours."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

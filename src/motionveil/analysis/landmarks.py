@@ -3,8 +3,6 @@
 Nothing is kept that contradicts their silhouette.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
@@ -108,7 +106,7 @@ def _with_faces(
     shared, affinity = np.zeros((2, len(faces), len(people)))
     for (row, outline), (column, person) in product(enumerate(outlines), enumerate(people)):
         inside, head = outline[slices(person.box)], has_values(person.cells, HEAD)
-        shared[row, column] = (inside & person.silhouette).sum() / max(1, outline.sum())
+        shared[row, column] = (inside & person.silhouette).sum() / max(1, int(outline.sum()))
         # Whoever has a head elsewhere is less likely to own it.
         affinity[row, column] = shared[row, column] * (1 + (inside & head).sum()) / (1 + head.sum())
     owners = {row: column for row, column in best_pairs(affinity) if shared[row, column] > 0.1}
@@ -189,7 +187,8 @@ class Finder:
 
     def hand_again(self, last: Float32Array) -> tuple[Float32Array, float]:
         """The keypoints (21, 4) of a hand near others, and its confidence. See `LandmarkEstimator.hand_again`."""
-        points, confidence = self.estimator.hand_again(self.image, (last[:, :2] + 0.5) * self.scale - 0.5)
+        near = np.asarray((last[:, :2] + 0.5) * self.scale - 0.5, np.float32)
+        points, confidence = self.estimator.hand_again(self.image, near)
         return np.insert(self._reduced(points), 2, last[:, 2], axis=1), confidence
 
     def faces(self, people: Sequence[Detection]) -> list[Float32Array]:
@@ -343,7 +342,8 @@ class Finder:
                     keypoints[HANDS[side]] = hand
 
     def _enlarged(self, square: Square) -> Square:
-        return Square((square.centre + 0.5) * self.scale - 0.5, square.side * self.scale, square.angle)
+        centre = np.asarray((square.centre + 0.5) * self.scale - 0.5, np.float32)
+        return Square(centre, square.side * self.scale, square.angle)
 
     def _reduced(self, points: Float32Array) -> Float32Array:
         return np.asarray((points + 0.5) / self.scale - 0.5, np.float32)
@@ -390,7 +390,7 @@ class Finder:
         for _ in range(2):
             face, confidence = self.estimator.face(self.image, square)
             square = Square(
-                face[:, :2].mean(0), 1.5 * np.ptp(face[:, :2], axis=0).max(), angle_of(face[10] - face[152])
+                face[:, :2].mean(0), float(1.5 * np.ptp(face[:, :2], axis=0).max()), angle_of(face[10] - face[152])
             )
         return self._reduced(self.estimator.with_lids(self.image, face)) if confidence > 0.5 else None
 

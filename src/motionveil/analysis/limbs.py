@@ -4,8 +4,6 @@ A limb is real if it explains a piece of the silhouette that nothing else does. 
 nobody is. Lengths are in upper arms. Whatever is moved or doubted stays covered, see `corrected`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import reduce

@@ -1,7 +1,5 @@
 """People do not merge: a detection that has grown by somebody who is missing is divided between the two."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import replace
 
@@ -72,7 +70,7 @@ def divided_by_place(
     own, theirs = (each.silhouette_in(host.box) for each in (expected[host.track], lost))
     is_theirs = host.silhouette & (imaging.distance_transform(~theirs) < imaging.distance_transform(~own))
     piece, rest = cropped(host.cells * is_theirs, host.box, lost.score), host.silhouette & ~is_theirs
-    shares = is_theirs.sum() / max(1, lost.silhouette.sum()), rest.sum() / max(1, own.sum())
+    shares = is_theirs.sum() / max(1, int(lost.silhouette.sum())), rest.sum() / max(1, int(own.sum()))
     if piece is None or not tuning.merged_share <= min(shares) <= max(shares) <= 1 / tuning.merged_share:
         return {}
     # The host keeps these cells as fringe, so that doubt about their owner means covered.

@@ -1,7 +1,5 @@
 """What DINOv2 sees in a frame: bounds on the probability of a person, within which the segmenter draws outlines."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -108,7 +106,7 @@ class Opinion(NamedTuple):
 
     def with_people_of(self, other: Opinion) -> Opinion:
         """A copy that also sees whomever another opinion on the same frame sees."""
-        person, bound, alone = map(np.maximum, self[:3], other[:3])
+        person, bound, alone = map(np.maximum, self[:3], other[:3], strict=False)
         parts = np.where(other.person > self.person, other.parts, self.parts)
         return self._replace(
             person=person, bound=bound, alone=alone, parts=parts, head=np.maximum(self.head, other.head)

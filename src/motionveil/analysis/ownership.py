@@ -1,7 +1,5 @@
 """Decides who owns what among large people who touch. The segmenter gives a sleeve now to one, and now to the other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import reduce

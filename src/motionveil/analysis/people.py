@@ -1,7 +1,5 @@
 """Who is in a frame. DINOv2 decides whether something is a person; the segmenter says exactly where, and whose."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, cached_property, partial, reduce
@@ -241,7 +239,7 @@ class PeopleFinder:
         zoom, found = side / min(height, width), []
         # Tiles bound the memory.
         for rows, columns in product(
-            *map(_tiles, (height, width), np.divide(sorted(_TILE, reverse=height > width), zoom))
+            *map(_tiles, (height, width), np.divide(sorted(_TILE, reverse=height > width), zoom), strict=False)
         ):
             tile = frame[rows, columns]
             boxes = self.segmenter(tile, _HINT, round(zoom * min(tile.shape[:2]))).boxes

@@ -4,8 +4,6 @@ Networks are as confident of what they make up as of what they see. But what the
 the next, and explains little of the silhouette.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise, product

@@ -1,7 +1,5 @@
 """Drops landmarks that no body can have. Networks make them up for people who overlap, or are cut off by the frame."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ It is a strip that does not change while they cross it, although both its sides 
 No cover changes: the pole comes from the clean plate. Lengths are relative to the height of the person.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise

@@ -5,8 +5,6 @@ SAM 2 remembers what belongs to whom. As in DEVA (Cheng et al., ICCV 2023), dete
 memory. No cell loses its cover or an owner, and heads and hands keep their names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from copy import copy
 from dataclasses import replace

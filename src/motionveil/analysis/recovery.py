@@ -4,8 +4,6 @@ A pose that mixes two people is wrong as a whole, but each of its limbs is someb
 replace it know nothing of an arm that is raised in the meantime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import product

@@ -3,8 +3,6 @@
 `summarise` and `resolve` decide who is who. `keyed` and `numbered` then sweep over the keyframes.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ Other frames have the covers of two keyframes. With its own alone, each keyframe
 And a limb that moves on, and looks the same, does not turn into background when the networks lose it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise

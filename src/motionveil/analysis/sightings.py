@@ -1,7 +1,5 @@
 """Somebody's joints just before and after a keyframe, and the depths that these agree on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@ the whole frame, DINOv2 knows it. Slivers have a label of their own until the en
 them over, and no figure changes. Lengths are in patches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Smooths silhouettes and landmarks over a track: nothing comes and goes or trembles, and a head keeps its owner."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
@@ -66,7 +64,9 @@ Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
     complete, others = fork(keyframes)
-    return map(with_slivers_of, _with_guesses(map(without_slivers, others), tuning, is_live=is_live), complete)
+    return map(
+        with_slivers_of, _with_guesses(map(without_slivers, others), tuning, is_live=is_live), complete, strict=False
+    )
 
 
 def _with_guesses(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
@@ -76,7 +76,7 @@ def _with_guesses(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: boo
         pairs = zip(keyframe.detections, original.detections, strict=True)
         # Guesses get their parts back, so that a head stays covered when only heads are hidden.
         people = (united(old, new) if old.is_glimpse and not new.silhouette.any() else new for new, old in pairs)
-        yield replace(keyframe, detections=tuple(map(with_found_hands, people, original.detections)))
+        yield replace(keyframe, detections=tuple(map(with_found_hands, people, original.detections, strict=False)))
 
 
 def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:
@@ -90,7 +90,9 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     found, keyframes = fork(starmap(_without_dropouts, with_context(keyframes, INSTANT)))
     keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
-    keyframes = map(with_recovered_limbs, map(without_double_hands, bridged(keyframes, tuning)), originals)
+    keyframes = map(
+        with_recovered_limbs, map(without_double_hands, bridged(keyframes, tuning)), originals, strict=False
+    )
     keyframes = unblinking(without_borrowed_arms(map(with_checked_limbs, keyframes)), tuning)
     keyframes = with_tracked_hands(keyframes, found, tuning)
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)

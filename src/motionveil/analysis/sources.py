@@ -1,7 +1,5 @@
 """Other sources of people: detectors of the hub, and annotations. They add to what the embedded networks find."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol

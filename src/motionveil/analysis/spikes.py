@@ -1,7 +1,5 @@
 """No limb darts away and back within an instant. The votes cannot mend that, as whatever moves has only its own."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple

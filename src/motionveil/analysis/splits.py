@@ -3,8 +3,6 @@
 The tracker cannot know that, as it does not look ahead. It gives a piece to another track, which may then take over.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations

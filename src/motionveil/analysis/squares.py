@@ -1,7 +1,5 @@
 """Where the landmark networks look. Each needs a square with the place, size and angle that it was trained on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """What else is in a frame: text, number plates, the matches of templates, and the objects of a detector."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -52,7 +50,11 @@ class TemplateFinder:
         maps = [*saliency_maps(frame, self.templates, self.extractor)]
         if (exposure := Exposure.of(frame)) == Exposure():
             return maps
-        return [*map(np.maximum, maps, saliency_maps(exposure.corrected(frame), self.templates, self.extractor))]
+        return [
+            *map(
+                np.maximum, maps, saliency_maps(exposure.corrected(frame), self.templates, self.extractor), strict=False
+            )
+        ]
 
 
 def _boards(mask: Mask) -> Mask:

@@ -1,7 +1,5 @@
 """Gives detections the numbers of their tracks. Uncertain ones are matched too (Zhang et al., ECCV 2022)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 

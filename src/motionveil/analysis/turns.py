@@ -3,8 +3,6 @@
 Each network is far off at times. Their mean would then point where none of them has seen the head.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise

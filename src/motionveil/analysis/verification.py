@@ -3,8 +3,6 @@
 It decides only what is drawn. Arms that it rejects stay covered, see `Detection.doubted`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """Looks for people and text in the original, more eagerly than the analysis, and checks that they were replaced."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterator, Sequence

@@ -71,7 +71,7 @@ def run_batch(
         run_batch([("a.mp4", Path("out/a.mp4")), ("b.mp4", Path("out/b.mp4"))], resume=True)
         ```
     """
-    given = Options(**options | {"record": True})
+    given = replace(Options(**options), record=True)
     if given.where and given.where.keep_masks and len(pairs) > 1:
         raise OptionError("a mask of objects belongs to one video; name only that, or omit the mask")
     attempt = _Attempt(replace(given, workers=None, library=given.library or default_library()))
@@ -106,7 +106,7 @@ class _Attempt:
             )
 
 
-def _run_in_parallel(batch: "_Batch", pool: Pool) -> None:
+def _run_in_parallel(batch: _Batch, pool: Pool) -> None:
     """Dispatch jobs as workers become free. Their reports are recorded on this thread."""
     reports, running = queue.Queue[Callable[[], None]](), set[_Job]()
 

@@ -155,7 +155,7 @@ def mark(path: str | Path | int) -> str | None:
     """Size and modification time of a file, to detect changes without reading it; None if it is not a file."""
     try:
         status = Path(str(path)).stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return f"{status.st_size} {status.st_mtime_ns}" if S_ISREG(status.st_mode) else None
 

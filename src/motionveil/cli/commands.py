@@ -154,7 +154,8 @@ def audit(original: str, output: str, directory: Path | None, **options: Any) ->
     """
     directory, settings = directory or Path(f"{output}.audit"), shared.make(Settings, options, thresholds=(0.15, 0.4))
     with ProgressBar(source_name(output)) as bar:
-        given = shared.given(options, "hide", "every", "overwrite") | {"window": shared.window_of(options)}
+        given = shared.given(options, "hide", "every", "overwrite")
+        given["window"] = shared.window_of(options)
         found = audit_video(original, output, directory, settings=settings, on_progress=bar, **given)
     visible = (f"{each.time:.1f} s: {each.what}, {each.share:.0%} unchanged" for each in found.findings[:10])
     for line in (*visible, *found.metadata):

@@ -4,12 +4,10 @@ from collections.abc import Callable, Mapping
 from importlib.metadata import entry_points
 from pathlib import Path
 from pkgutil import resolve_name
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 from click.shell_completion import CompletionItem
-
-Command = TypeVar("Command", bound=Callable[..., Any])
 
 
 class LazyGroup(click.Group):
@@ -34,10 +32,10 @@ class LazyGroup(click.Group):
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(self._places)
 
-    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+    def get_command[Command: Callable[..., Any]](self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         return resolve_name(self._places[cmd_name]) if cmd_name in self._places else None
 
-    def resolve_command(
+    def resolve_command[Command: Callable[..., Any]](
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         if args[0] not in self._places and Path(args[0]).exists():
@@ -62,7 +60,7 @@ class LazyGroup(click.Group):
         return [*named, *click.Command.shell_complete(self, ctx, incomplete)]
 
 
-def option_set(*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
+def option_set[Command: Callable[..., Any]](*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
     """Create a decorator that adds several options, in the order of the help text."""
 
     def add(command: Command) -> Command:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from fractions import Fraction
 from math import isfinite, nan
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 from click.types import FuncParamType
@@ -21,8 +21,6 @@ from ..rendering.selection import Pick
 from ..selective.templates import OBJECT_FEATURES
 from ..video import CODECS, meaning_of, source_name
 from .groups import option_set
-
-Made = TypeVar("Made")
 
 
 class Number(click.ParamType[Any]):
@@ -189,7 +187,7 @@ def given(options: Mapping[str, Any], *names: str) -> dict[str, Any]:
     return {name: options[name] for name in names if options.get(name) not in (None, ())}
 
 
-def make(kind: Callable[..., Made], options: Mapping[str, Any], **others: Any) -> Made:
+def make[Made](kind: Callable[..., Made], options: Mapping[str, Any], **others: Any) -> Made:
     """Build a dataclass from the given options that match its fields, and from others."""
     return kind(**given(options, *inspect.signature(kind).parameters) | others)
 

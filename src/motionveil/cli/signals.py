@@ -27,7 +27,7 @@ def _exit_at_once(number: int, frame: FrameType | None) -> None:
     os._exit(report_interrupt())
 
 
-def _interrupt_again(error: "sys.UnraisableHookArgs") -> None:
+def _interrupt_again(error: sys.UnraisableHookArgs) -> None:
     """Repeat an interrupt that was raised in a finaliser, where Python ignores exceptions."""
     numbers = [number for number in signal.valid_signals() if signal.getsignal(number) is interrupts]
     if error.exc_type is KeyboardInterrupt and numbers:

@@ -3,14 +3,12 @@
 import logging
 import re
 from collections.abc import Callable, Collection, Sequence
-from typing import TypeVar
 
 import click
 
 from .._core.errors import MotionveilError
 from .._core.printable import printable
 
-Item = TypeVar("Item")
 _MAX_LINE_LENGTH = 2000  # characters
 _OPTIONS = {"areas": "--area", "masks": "--mask", "scale": "--flow-scale", "whole_frame": "--hide everything"}
 """The parameters whose options have other names."""
@@ -55,7 +53,7 @@ def say_failures(errors: Collection[str], total: int) -> None:
         say(f"motionveil: {len(errors)} of {total} failed{others}", error=True)
 
 
-def for_each(items: Sequence[Item], work: Callable[[Item], None]) -> int:
+def for_each[Item](items: Sequence[Item], work: Callable[[Item], None]) -> int:
     """Process all items. If one of several fails, report it and continue. Returns the exit code."""
     errors = []
     for item in items:

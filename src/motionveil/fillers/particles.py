@@ -112,7 +112,7 @@ class ParticleField:
         found = start
         for _ in range(2):
             found = place - self._flow_at(flow, found)
-        return found, np.linalg.norm(found + self._flow_at(flow, found) - place, axis=1)
+        return found, np.asarray(np.linalg.norm(found + self._flow_at(flow, found) - place, axis=1), np.float32)
 
     def _flow_at(self, flow: Float32Array, places: Float32Array) -> Float32Array:
         """The flow at positions (n, 2) of the grid, in its pixels: (n, 2). Bilinear, with border replication."""
@@ -177,4 +177,4 @@ class ParticleField:
         # The square of a Gaussian is a Gaussian, narrower by the square root of 2.
         power = imaging.smooth(self._splat(particles["place"], weight**2), self.sigma / 2**0.5)[inside]
         normal = field / np.sqrt(power / (4 * np.pi * self.sigma**2) + np.float32(1e-9))
-        return normal / np.sqrt(normal * normal + np.float32(np.pi / 2))
+        return np.asarray(normal / np.sqrt(normal * normal + np.float32(np.pi / 2)), np.float32)

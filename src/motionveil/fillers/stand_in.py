@@ -1,7 +1,5 @@
 """Stand-ins: hidden people are replaced by figures in front of a clean plate."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -90,7 +88,7 @@ class StandIn:
             np.stack([generator.permutation(np.array(each)) for each in pair], 1).reshape(-1, 3).tolist()
             for pair in ((COOL_TOPS, WARM_TOPS), TROUSERS)
         )
-        outfits = [*map(Outfit, tops * len(trousers), trousers * len(tops))]
+        outfits = [*map(Outfit, tops * len(trousers), trousers * len(tops), strict=False)]
         return outfits[:1] if self.same_colours else outfits
 
     def _painter(self) -> _Painter:

@@ -62,7 +62,7 @@ def _between_bars(before: UInt8Array, now: UInt8Array) -> Float32Array:
     return np.asarray(cv2.merge([before, now])[rows, columns], np.float32)
 
 
-def _picture_in(shares: Float32Array) -> slice:
+def _picture_in(shares: np.ndarray) -> slice:
     """The rows between two bars, given the bright share of each. Unlike the night, bars end in a straight edge."""
     ends = []
     for side in (shares, shares[::-1]):
@@ -116,7 +116,7 @@ def _is_relit(pair: Float32Array) -> bool:
     clear, changed = _without_overlay(pair)
     corners = [_corners(each)[changed] for each in clear]
     is_burnt_out = min(np.count_nonzero(abs(each) > 0.5) for each in corners) <= _FEW * changed.sum()
-    return _have_same_corners(*clear) and (is_burnt_out or _correlation(*corners) > _LIT_CORNERS)
+    return _have_same_corners(*clear) and (bool(is_burnt_out) or _correlation(*corners) > _LIT_CORNERS)
 
 
 def _have_same_corners(before: Float32Array, now: Float32Array) -> bool:

@@ -1,7 +1,5 @@
 """The embedded DINOv2-small (Oquab et al., TMLR 2024): descriptors of anything, and heads that recognise people."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -116,7 +114,7 @@ class PersonClassifier:
         # The two heads err in different places. With the other outputs of the second, those who lie lose their heads.
         person = (logits[..., 0] + self._clutter(*tokens)[0][0, ..., 0]) / 2
         odds = np.exp(np.dstack([person, logits[..., 1:]]).clip(-30, 30))
-        parts = odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True)
+        parts = np.asarray(odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True), np.float32)
         return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
 
 

@@ -1,7 +1,5 @@
 """Feature extractors: networks that compute dense descriptors of frames."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """The embedded U-Net that finds the wires and bars of fences, nets and rails."""
 
-from __future__ import annotations
-
 from .. import imaging
 from .._core.types import Float32Array, Picture
 from .engine import FileSource, load_network

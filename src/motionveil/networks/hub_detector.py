@@ -1,7 +1,5 @@
 """Object detectors of the Hugging Face hub. They are read from a folder or the hub's cache."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping, Sequence
 from copy import copy

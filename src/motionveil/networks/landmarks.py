@@ -1,7 +1,5 @@
 """MediaPipe's networks for landmarks: BlazePose, BlazePalm, Hands, BlazeFace, Face Mesh and Iris."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import NamedTuple
 

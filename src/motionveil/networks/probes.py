@@ -1,7 +1,5 @@
 """Linear probes on DINOv2 (Alain and Bengio, 2016). Each judges a crop that is aligned with a landmark."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The embedded SAM 2.1 (Ravi et al., ICLR 2025): finds the mask of an object again in a later frame."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The embedded segmenter: a small, fast network that separates upright people, and labels their parts."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

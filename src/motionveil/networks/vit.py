@@ -42,7 +42,7 @@ class ViTShape:
             grid = round(sqrt(state["pos_embed"].shape[1] - 1))
             depth = 1 + max(int(name.split(".")[1]) for name in state if name.startswith("blocks."))
             is_vit = {"cls_token", "patch_embed.proj.bias", "blocks.0.attn.qkv.bias"} <= state.keys()
-        except (KeyError, ValueError, IndexError):
+        except KeyError, ValueError, IndexError:
             is_vit = False
         if not is_vit or channels % HEAD_CHANNELS or channels > _WIDEST:
             raise WeightsError("the checkpoint is not a vision transformer; give a DINO or ViT checkpoint")

@@ -1,7 +1,5 @@
 """Analysis of a source into a scene."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 from collections.abc import Iterable, Iterator, Sequence

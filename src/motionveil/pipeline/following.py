@@ -1,7 +1,5 @@
 """Follows objects through a video, and writes their mask."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 from pathlib import Path

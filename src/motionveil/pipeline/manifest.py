@@ -24,7 +24,7 @@ class SidePaths(NamedTuple):
     manifest: Path
 
     @classmethod
-    def of(cls, target: str | Path) -> "SidePaths":
+    def of(cls, target: str | Path) -> SidePaths:
         """Those of an output."""
         path = Target.parse(target).path
         kind = path.suffix.lower()
@@ -83,5 +83,5 @@ def recorded_digests(target: Path) -> tuple[str | None, str | None, str | None]:
     try:
         record = json.loads(read_small_text(SidePaths.of(target).manifest))
         return record["settings_sha256"], record["source"]["sha256"], record["output"]["sha256"]
-    except (InputError, ValueError, KeyError, TypeError, RecursionError):
+    except InputError, ValueError, KeyError, TypeError, RecursionError:
         return None, None, None

@@ -1,7 +1,5 @@
 """Puts the method together: what is found, what is selected, and what fills it."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Loaded networks, and the analysers that are made of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """Pictures of the people in a video, so that they can be hidden or kept by number."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reads the keyframes of a video again, forwards or backwards, so that no pixels need to be stored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

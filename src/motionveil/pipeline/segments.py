@@ -4,8 +4,6 @@ Cloth, noise and the clean plate begin anew in each segment. So a worker also re
 and dissolves into that. With the same seed, the next worker carries on from the very same picture.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing

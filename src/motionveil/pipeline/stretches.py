@@ -3,8 +3,6 @@
 Each stretch is analysed on its own, and they end at fixed times. So the scene is the same for any number of workers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """A held thing shows only while it is outlined. Once it is lost, its last view moves on and fades."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

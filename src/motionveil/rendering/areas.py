@@ -1,7 +1,5 @@
 """Geometric regions: rectangles and polygons."""
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator

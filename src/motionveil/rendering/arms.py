@@ -1,7 +1,5 @@
 """Sleeves, and the hands that come out of them. All sleeves are long: a misshapen one is less alarming than flesh."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import cv2

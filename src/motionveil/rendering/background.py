@@ -1,7 +1,5 @@
 """The clean plate: what is behind the cover. It depends only on pixels that are visible, and on the scene's motion."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import reduce
@@ -75,7 +73,7 @@ def _seen(image: UInt8Array, hidden: Mask, plate: UInt8Array) -> UInt8Array:
     return cv2.copyTo(cv2.cvtColor(image, cv2.COLOR_RGB2RGBA), visible, plate)
 
 
-def _warped(values: imaging.Map, matrix: Float32Array, grid: tuple[int, ...]) -> imaging.Map:
+def _warped[Map: np.ndarray](values: Map, matrix: Float32Array, grid: tuple[int, ...]) -> Map:
     """A picture of any size, moved by a map (3, 3) to its cells."""
     return transformed(values, rescaled(matrix, grid, values.shape), values.shape)
 

@@ -1,7 +1,5 @@
 """Measures the motion of the camera from corners in the background. A scene's flow is too coarse for a slow pan."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import cv2

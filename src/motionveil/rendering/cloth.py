@@ -1,7 +1,5 @@
 """Cloth is noise that moves with the person (Eq. 4 of Ilic et al., CVPR 2024): folds, and the grain of the weave."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -40,7 +38,7 @@ def draw_texture(generator: np.random.Generator) -> list[UInt8Array]:
     shares = np.exp([2 * noise(1.0, 1.3) + bias for bias in (1.5, 0, 0)])
     folds = [np.sqrt(noise(*each) ** 2 + 0.03) for each in ((0.2, 1.1, 0.1), (0.28, 1.0, -0.6), (0.3, 1.0, 0.7))]
     height = np.asarray(np.average(folds, 0, shares) + 0.07 * abs(noise(0.07, 0.3, -0.3)), np.float32)
-    dx, dy = slopes(0.014 * _SIDE * height)
+    dx, dy = slopes(np.float32(0.014 * _SIDE) * height)
     light = lit(-dx, -dy, 1.0) * (1 + 0.2 * (height - blurred(height, 4))) + 0.018 * noise(0.012, 0.012)
     levels = [cv2.convertScaleAbs(1 + _DEEPEST * np.tanh((light / light.mean() - 1) / _DEEPEST), alpha=128)]
     for _ in range(3):

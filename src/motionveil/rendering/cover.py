@@ -1,7 +1,5 @@
 """Which cells cover a person or a thing."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

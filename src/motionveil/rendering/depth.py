@@ -1,7 +1,5 @@
 """Who is in front of whom. People do not pass through each other, so the order of a pair lasts while they overlap."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from typing import NamedTuple

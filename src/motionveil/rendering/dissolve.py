@@ -3,8 +3,6 @@
 So a figure that appears, vanishes, or changes its shape, colour or depth needs no rule of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import NamedTuple

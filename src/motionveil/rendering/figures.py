@@ -3,8 +3,6 @@
 Over it go one clean head, and arms and hands where they were seen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Draws figures. Those with an uncertain outline are out of focus, and those who rush past the lens are blurred."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The forearm of a hand without joints is traced in the silhouettes. It belongs to whoever it leads to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Hands: with the fingers that were seen, as a mitten if none were, and anything in between."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

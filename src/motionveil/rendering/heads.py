@@ -1,7 +1,5 @@
 """One head for everybody. Only its place, its turn, and how far eyes and mouth are open come from the person."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 

@@ -3,8 +3,6 @@
 Points are complex numbers x + iy, in cells.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
@@ -13,7 +11,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Silhouette, UInt8Array
-from ..imaging import Map, box_of
+from ..imaging import box_of
 
 LIGHT = (-0.42, -0.58, 0.70)
 """The direction from which the light comes; z is towards the camera."""
@@ -52,7 +50,7 @@ class Window(NamedTuple):
         y, x = (np.arange(length, dtype=np.float32) / np.float32(self.scale) for length in self.shape)
         return x[None] + np.float32((self.origin - point).real), y[:, None] + np.float32((self.origin - point).imag)
 
-    def view(self, values: Map, window: Window) -> Map:
+    def view[Map: np.ndarray](self, values: Map, window: Window) -> Map:
         """The part in this window of a map in another; 0 outside it."""
         zoom, shift = self.scale / window.scale, (window.origin - self.origin) * self.scale
         return cv2.warpAffine(values, np.array([[zoom, 0, shift.real], [0, zoom, shift.imag]]), self.shape[::-1])
@@ -193,7 +191,7 @@ def slopes(values: Float32Array) -> tuple[Float32Array, Float32Array]:
     return x, y
 
 
-def blurred(values: Map, sigma: float) -> Map:
+def blurred[Map: np.ndarray](values: Map, sigma: float) -> Map:
     """A Gaussian blur of a map, by at least 0.6 pixels."""
     sigma = max(sigma, 0.6)
     kernel = cv2.getGaussianKernel(2 * int(2.5 * sigma + 0.5) + 1, sigma, cv2.CV_32F)

@@ -1,7 +1,5 @@
 """Black bars are not part of the picture: neither figures nor background reach into them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from .. import imaging

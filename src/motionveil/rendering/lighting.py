@@ -1,7 +1,5 @@
 """Figures take on some of the light of their scene. It is measured only in what stays visible."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """A region defined by a mask video, a sequence of images, or a single image."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import closing
 from itertools import islice, repeat

@@ -1,20 +1,17 @@
 """Moves a plate with the camera. Resampled in each frame, it would turn into a blur within seconds."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import cv2
 import numpy as np
 
-from .. import imaging
 from .._core.types import Float32Array, UInt8Array
 from .camera import largest_shift
 
 _BORDER = 0.05  # of the canvas around a frame, relative to its short side
 
 
-def transformed(values: imaging.Map, matrix: Float32Array, size: tuple[int, ...]) -> imaging.Map:
+def transformed[Map: np.ndarray](values: Map, matrix: Float32Array, size: tuple[int, ...]) -> Map:
     """A picture of (height, width), given the map (3, 3) from its pixels to those of another.
 
     In a plate (H, W, 4), what is known does not wear away.

@@ -1,7 +1,5 @@
 """Joins a head to its body. The two are found and smoothed separately. Lengths are in radii of the head."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2
@@ -29,7 +27,7 @@ def with_head_on_shoulders(person: Silhouette) -> Silhouette:
     up = float(head[2]) * direction(spine := shoulders - points[HIP:KNEE].mean())
     old = (complex(*skull_of(Head(*head.tolist()))[:2]) - shoulders) / up
     evidence = (abs(spine) / reach, _SPINE), (person.keypoints[HIP:KNEE, 2].min(), _HIPS)
-    new = old + max(0, _LOWEST - old.real) * np.prod([np.interp(*each, (0, 1)) for each in evidence])
+    new = old + max(0, _LOWEST - old.real) * np.prod([np.interp(value, ramp, (0, 1)) for value, ramp in evidence])
     step = (new / max(1, abs(new) / _LONGEST) - old) * up
     head[:2] += step.real, step.imag
     return person if np.array_equal(head, person.head) else person._replace(head=head)

@@ -1,7 +1,5 @@
 """How much of an object may show in front of people: of one that a user has given, and of what they hold."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import product

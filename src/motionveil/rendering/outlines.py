@@ -1,7 +1,5 @@
 """Corrects silhouettes by the proportions of a body. In a group, they take in neighbours, and lack what these hide."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """From keypoints to the limbs of a figure: which are drawn, how thick they are, and what hides them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -135,7 +133,7 @@ def posture_of(person: Silhouette, head: Head | None, others: Sequence[Head]) ->
         sides = [each._replace(seen=min(each.seen, 1)) for each in sides]
     # A trunk that points at the camera looks short. If legs and area agree on more, the figure would be a stick.
     leg = max(abs(np.diff(each.leg[:3])).sum() * (each.seen > 2) for each in sides)
-    reach = float(np.clip(min(_OF_LEG * leg, _OF_AREA * person.shares.sum() ** 0.5), reach, 1.5 * reach))
+    reach = float(np.clip(min(_OF_LEG * leg, _OF_AREA * float(person.shares.sum()) ** 0.5), reach, 1.5 * reach))
     return Posture(sides, bool(keypoints[BODY, 2].max() >= VISIBLE), reach, head, others, _TORSO in person.parts)
 
 

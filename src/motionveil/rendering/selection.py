@@ -1,7 +1,5 @@
 """What to hide, and the opacity that follows from it in each frame."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial, reduce
@@ -333,7 +331,7 @@ class Selection:
             )
             clip, opacity = replace(clip, what=what), nothing + 1
         elif hidden and not is_plain:  # without a label, a screen would stay in view as it was last seen
-            clip = replace(clip, what=tuple(map(_with_areas, np.maximum.reduce(hidden), clip.what or ())))
+            clip = replace(clip, what=tuple(map(_with_areas, np.maximum.reduce(hidden), clip.what or (), strict=False)))
         if spared:
             opacity = opacity * (1 - np.maximum.reduce(spared))
         return replace(clip, opacity=opacity if where.strength == 1 else opacity * np.float32(where.strength))

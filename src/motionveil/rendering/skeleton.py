@@ -1,7 +1,5 @@
 """Skeletons: thin lines through joints and fingers, which hide build as well."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2

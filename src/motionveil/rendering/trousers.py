@@ -1,7 +1,5 @@
 """Shoes, and trousers with two legs, above all for those of whom only a silhouette is known."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """Arms and fingers as solid tubes in a depth buffer, so that a bent finger hides and shades what is behind it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Bones keep their lengths as they turn. On the straight way between two poses, arms and hands would shrivel."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

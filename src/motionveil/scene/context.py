@@ -2,7 +2,7 @@
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 
 class _HasTime(Protocol):
@@ -10,10 +10,7 @@ class _HasTime(Protocol):
     def time(self) -> float: ...
 
 
-Timed = TypeVar("Timed", bound=_HasTime)
-
-
-def with_context(
+def with_context[Timed: _HasTime](
     keyframes: Iterable[Timed], seconds: float, *, waits: bool = True
 ) -> Iterator[tuple[Timed, list[Timed]]]:
     """Yield each keyframe with all that are within this time of it, up to 50 on each side.

@@ -1,7 +1,5 @@
 """What a user changes in a scene. Edits are applied in their order to what the networks found, which stays as it is."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import reduce

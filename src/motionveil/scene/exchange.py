@@ -1,7 +1,5 @@
 """Tracks go out as CSV, MOT, COCO keypoints or SLEAP, and come in as MOT or COCO."""
 
-from __future__ import annotations
-
 import csv
 import json
 import warnings
@@ -175,7 +173,7 @@ def read_tracks(path: Path, width: int, height: int, last: int | None) -> dict[i
             frame, x, y, across, down = numbers = np.array(values, float)
             if not np.isfinite(numbers).all() or frame % 1 or frame < 0 or min(across, down) <= 0:
                 raise ValueError
-        except (ValueError, TypeError, OverflowError):
+        except ValueError, TypeError, OverflowError:
             raise InputError(
                 f"{path}, {place}: expected a frame, and a box with a positive size; mend or remove it"
             ) from None

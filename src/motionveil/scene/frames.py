@@ -1,7 +1,5 @@
 """From keyframes to every frame: where each detection is between them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The layout of `Detection.keypoints` and `Detection.head`."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

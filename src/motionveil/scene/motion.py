@@ -1,7 +1,5 @@
 """Moves masks from keyframes to the frames between them, by the flow that a scene holds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -9,7 +7,7 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array, Mask
-from ..imaging import Map, dilate, sample
+from ..imaging import dilate, sample
 from .scene import Box, Detection, Keyframe, cropped, intersection, whole
 
 FLOW_STEPS = 16  # per cell of the flow, in which it is stored
@@ -48,7 +46,7 @@ def on_grid(flow: Float32Array, grid: tuple[int, ...]) -> Float32Array:
     return cv2.resize(cv2.multiply(flow, (grid[1] / flow.shape[1], grid[0] / flow.shape[0], 0, 0)), grid[1::-1])
 
 
-def warped(values: Map, flow: Float32Array, *, nearest: bool = False) -> Map:
+def warped[Map: np.ndarray](values: Map, flow: Float32Array, *, nearest: bool = False) -> Map:
     """Move a map (h, w, ...) of the frame that a flow points to into the frame that it starts from."""
     method = (cv2.INTER_NEAREST if nearest else cv2.INTER_LINEAR) | cv2.WARP_RELATIVE_MAP
     return cv2.remap(values, on_grid(flow, values.shape), None, method, borderMode=cv2.BORDER_REPLICATE)

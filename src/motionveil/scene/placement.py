@@ -1,7 +1,5 @@
 """Moves what was found in the picture between black bars from its own grid into that of whole frames."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

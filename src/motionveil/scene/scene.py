@@ -4,8 +4,6 @@ Masks, boxes and keypoints lie on one grid of cells that spans the frame, see `g
 at any size. Times are seconds on the video's clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
@@ -108,7 +106,7 @@ class Detection:
         shoulders, hips = (
             self.keypoints[each : each + 2, 1].mean() / reach_of(self.keypoints) for each in (SHOULDER, HIP)
         )
-        return bool(self.top <= 2 and shoulders < min(0.4, hips - 1))
+        return bool(self.top <= 2 and shoulders < min(0.4, float(hips) - 1))
 
     @property
     def hands(self) -> list[Float32Array]:

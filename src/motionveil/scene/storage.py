@@ -3,8 +3,6 @@
 Rows hold JSON and arrays in the format safetensors, so that nothing in a file is ever executed.
 """
 
-from __future__ import annotations
-
 import bz2
 import hashlib
 import json

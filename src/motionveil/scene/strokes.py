@@ -1,7 +1,5 @@
 """The cells around limbs and fingers. They are covered, whether these are drawn or given up."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

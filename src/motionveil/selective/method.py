@@ -9,8 +9,6 @@
 Saliency is rarely 1, so that part of the original shows through: this method is for research.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Literal

@@ -1,7 +1,5 @@
 """Templates, which are reference descriptors of body parts, signs or objects; and their libraries."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -208,7 +208,7 @@ def _number(value: Any) -> float:
     try:
         if isfinite(number := float(value)):
             return number
-    except (ValueError, TypeError, OverflowError):
+    except ValueError, TypeError, OverflowError:
         pass
     raise OptionError(f"{value!r:.40} is not a number")
 

@@ -1,7 +1,5 @@
 """Turns what a user does on the page into edits of a scene, and draws its frames."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from fractions import Fraction

@@ -84,7 +84,7 @@ class Guard:
     def _cookie_in(self, headers: Headers) -> str:
         try:
             return SimpleCookie(headers.get("cookie", ""))[self._cookie].value
-        except (CookieError, KeyError):
+        except CookieError, KeyError:
             return ""
 
     def _log_in(self) -> ASGIApp:

@@ -1,7 +1,5 @@
 """The videos of the studio. Each has a folder with its scene, its result, and a copy of it if it was uploaded."""
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

@@ -1,14 +1,13 @@
 """Conversion between decoded frames, 8-bit BT.709 RGB, and the colours and pixel formats of encoders."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from fractions import Fraction
 from functools import lru_cache
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import av
+import av.filter
 import cv2
 import numpy as np
 import numpy.typing as npt
@@ -18,8 +17,6 @@ from .. import imaging
 from .._core.planar import Planar, Planes, Weights, rgb_of
 from .._core.types import Colours, Float32Array, UInt8Array, UInt16Array
 from .files import side_data
-
-Levels = TypeVar("Levels", UInt8Array, UInt16Array)
 
 # FFmpeg's AVColorSpace, AVColorRange and AVColorTransferCharacteristic (SMPTE ST 2084, ARIB STD-B67)
 BT709, BT601, SMPTE170M, BT2020 = 1, 5, 6, 9
@@ -250,7 +247,7 @@ _DISPLAY_LEVELS = np.rint(255 * np.linspace(0, 1, 1 << 12) ** (2 / 2.4)).astype(
 """The inverse: 8-bit levels, in a table for `_encoded`."""
 
 
-def _encoded(linear: npt.NDArray[Any], levels: Levels) -> Levels:
+def _encoded[Levels: (UInt8Array, UInt16Array)](linear: npt.NDArray[Any], levels: Levels) -> Levels:
     """Encode linear light, clipped to [0, 1], with a table of levels that is indexed by its square root."""
     place = np.sqrt(np.clip(linear, 0, 1)) * np.float32(len(levels) - 1) + np.float32(0.5)
     return cast(Levels, levels[place.astype(np.uint16)])

@@ -4,8 +4,6 @@
 unusual timestamps.
 """
 
-from __future__ import annotations
-
 import re
 import threading
 import warnings
@@ -15,16 +13,17 @@ from contextlib import closing
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import chain, groupby, pairwise
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import av
+import av.filter
 import numpy as np
 from av.video.codeccontext import VideoCodecContext
 from av.video.stream import VideoStream
 
 from .._core.concurrency import interrupts, thread_limit
 from .._core.errors import InputError, OptionError, SourceWarning, TruncatedError, TruncationWarning
-from .._core.types import Picture, VideoInfo
+from .._core.types import Picture, UInt8Array, UInt16Array, VideoInfo
 from .colour import RgbConverter, colours_of, has_alpha, has_unsupported_colours, to_deep, weights_of
 from .files import (
     DisplayOrientation,
@@ -39,7 +38,7 @@ from .files import (
     side_data,
     video_stream,
 )
-from .source import Pixels, ReadOptions, Source, resized
+from .source import ReadOptions, Source, resized
 from .spherical import is_spherical
 
 _STEPS_BACK = (0, 2, 10, 60)  # seconds before the start at which to look for a keyframe that precedes it
@@ -54,7 +53,7 @@ _MAX_FRAME_RATE = 1000  # higher rates are implausible
 _MAX_FAILURES = 16  # consecutive errors after which reading stops
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}  # FFmpeg's own decoders of these codecs ignore alpha
 
-Packet: TypeAlias = "av.Packet[Any]"
+type Packet = "av.Packet[Any]"
 
 
 def orientation(matrix: Sequence[int]) -> tuple[bool, bool, bool]:
@@ -87,7 +86,7 @@ class StreamSource(Source):
                 raise InputError(encrypted_message(self.name))
             if first is None:
                 raise InputError(f"{self.name} contains no decodable frame: check that it plays in other software")
-            if has_unsupported_colours(first, self._unread.stream.codec_context.codec_tag):
+            if has_unsupported_colours(first, self._unread.stream.cctx.codec_tag):
                 what = "unsupported colours (ICtCp, or Dolby Vision profile 5)"
                 raise InputError(f"{self.name} has {what}: export it as HDR10, HLG or SDR")
             self.info = self._describe(self._unread, first)
@@ -104,7 +103,7 @@ class StreamSource(Source):
         return self._location.rereadable
 
     def _describe(self, decoder: Decoder, frame: av.VideoFrame) -> VideoInfo:
-        stream, codec = decoder.stream, decoder.stream.codec_context.name
+        stream, codec = decoder.stream, decoder.stream.cctx.name
         _, self._size, self._aspect = _geometry(decoder, frame)
         width, height = self.options.fit(*self._size)
         videos = sum(is_video(each) for each in decoder.container.streams.video)
@@ -198,7 +197,7 @@ class StreamSource(Source):
         if wanted is not None and deep is None:
             deep = to_deep(picture, wanted)
 
-        def placed(pixels: Pixels) -> Pixels:
+        def placed[Pixels: (UInt8Array, UInt16Array)](pixels: Pixels) -> Pixels:
             left, right, top, bottom = decoder.margins
             shown = pixels[top : max(top + 1, frame.height - bottom), left : max(left + 1, frame.width - right)]
             upright = shown.swapaxes(0, 1) if transpose else shown
@@ -298,7 +297,11 @@ def _geometry(decoder: Decoder, frame: av.VideoFrame) -> tuple[tuple[bool, bool,
     return (turn, (height, width), 1 / aspect) if turn[0] else (turn, (width, height), aspect)
 
 
-def _letterboxed(frame: Pixels, size: Size, aspect: Fraction) -> Pixels:
+def _fraction(value: av.AVRational | int) -> Fraction:
+    return Fraction(value.numerator, value.denominator)
+
+
+def _letterboxed[Pixels: (UInt8Array, UInt16Array)](frame: Pixels, size: Size, aspect: Fraction) -> Pixels:
     """Fit a frame into a black one, centred. aspect: its pixel aspect ratio relative to that of the video."""
     width, height = size
     shown = Fraction(frame.shape[1]) * aspect, Fraction(frame.shape[0])
@@ -344,7 +347,7 @@ def _through_bwdif(first: av.VideoFrame, others: Iterator[av.VideoFrame]) -> Ite
     source = graph.add_buffer(width=first.width, height=first.height, format=first.format, time_base=first.time_base)
     bwdif = graph.add("bwdif", "mode=send_frame:deint=interlaced")
     graph.link_nodes(source, bwdif, graph.add("buffersink")).configure()
-    stamps: deque[tuple[int | None, int | None, Fraction | None]] = deque()
+    stamps: deque[tuple[int | None, int | None, av.AVRational]] = deque()
     for frame in chain([first], others, [None]):  # None marks the end
         if frame is not None:
             stamps.append((frame.pts, frame.dts, frame.time_base))
@@ -352,10 +355,9 @@ def _through_bwdif(first: av.VideoFrame, others: Iterator[av.VideoFrame]) -> Ite
         while True:
             try:
                 ready = graph.vpull()
-            except (av.error.BlockingIOError, av.error.EOFError):
+            except av.error.BlockingIOError, av.error.EOFError:
                 break
-            ready.pts, ready.dts, time_base = stamps.popleft()
-            ready.time_base = cast(Fraction, time_base)
+            ready.pts, ready.dts, ready.time_base = stamps.popleft()
             yield ready
 
 
@@ -399,7 +401,7 @@ class Decoder:
         index, tick = self.stream.index_entries, self.stream.time_base
         self.has_invalid_index = (
             len(index) > 1
-            and tick is not None
+            and bool(tick)
             and (index[-1].timestamp - index[0].timestamp) * tick * _MAX_FRAME_RATE < len(index) - 1
         )
         self.timeline = Timeline() if self.container.format.flags & _TS_DISCONT else None
@@ -425,11 +427,11 @@ class Decoder:
         """Average frames per second; 25 if unknown."""
         stream = self.stream
         if not self.is_raw:
-            return Fraction(stream.average_rate or stream.guessed_rate or stream.base_rate or 25)
+            return _fraction(stream.average_rate or stream.guessed_rate or stream.base_rate or 25)
         if self._frame_rate or self.has_invalid_index:
             return self._frame_rate or Fraction(25)
-        declared = stream.codec_context.framerate  # may also be the clock rate of a variable frame rate
-        return Fraction(declared if declared and declared <= _MAX_FRAME_RATE else stream.average_rate or 25)
+        declared = stream.cctx.framerate  # may also be the clock rate of a variable frame rate
+        return _fraction(declared if declared and declared <= _MAX_FRAME_RATE else stream.average_rate or 25)
 
     @property
     def end(self) -> Fraction | None:
@@ -437,7 +439,7 @@ class Decoder:
         stream = self.stream
         if self.has_invalid_index:
             return stream.frames / self.frame_rate or None
-        if stream.duration is not None and stream.time_base is not None:
+        if stream.duration is not None and stream.time_base:
             return (stream.duration + (stream.start_time or 0)) * stream.time_base - (self.origin or 0)
         if time := re.fullmatch(r"(\d+):(\d+):(\d+\.?\d*)", stream.metadata.get("DURATION", "")):  # Matroska
             return int(time[1]) * 3600 + int(time[2]) * 60 + Fraction(time[3])
@@ -461,7 +463,7 @@ class Decoder:
 
     def seek(self, time: Fraction) -> Iterator[av.VideoFrame]:
         """Yield frames from a keyframe on, if possible one at or before this time. `origin` must be known."""
-        assert self.stream.time_base is not None
+        assert self.stream.time_base
         target = max(time, Fraction(0)) + (self.origin or 0)
         self._declared = None  # skipped packets are not counted
         self.frames_read = 0
@@ -510,16 +512,16 @@ class Decoder:
 
     def _record_aspect(self, frame: av.VideoFrame) -> None:
         """Record the pixel aspect ratio for frames of this size. For the first size, that of the container is used."""
-        size, aspect = (frame.width, frame.height), Fraction(self._context.sample_aspect_ratio or 1)
+        size, aspect = (frame.width, frame.height), _fraction(self._context.sample_aspect_ratio or 1)
         self._first_shape = self._first_shape or (size, aspect)
         self.aspects[size] = aspect
         stated = self.stream.sample_aspect_ratio
-        if (size, aspect) != self._first_shape or stated is None:
+        if (size, aspect) != self._first_shape or not stated:
             return
-        self.aspects[size] = Fraction(stated)
+        self.aspects[size] = _fraction(stated)
         if self.margins != NO_MARGINS:
             left, right, top, bottom = self.margins
-            width, height = self.stream.codec_context.width, self.stream.codec_context.height
+            width, height = self.stream.cctx.width, self.stream.cctx.height
             # If an MP4 file specifies the displayed size only, FFmpeg wrongly divides it by the size before cropping.
             if stated == Fraction((width - left - right) * height, width * max(1, height - top - bottom)):
                 self.aspects[size] = Fraction(1)
@@ -543,7 +545,7 @@ class Decoder:
         """Flush the decoder, which must be reset before it accepts more packets."""
         frames = self._context.decode(None)
         for frame in frames:
-            frame.time_base = cast(Fraction, self.stream.time_base)
+            frame.time_base = self.stream.time_base
         return frames
 
     def _packets_from(self, time: Fraction) -> Iterator[Packet]:
@@ -561,9 +563,9 @@ class Decoder:
     def _video_packets(self) -> Iterator[Packet]:
         for packet in self.packets():
             timestamp = packet.dts if self._has_only_dts else packet.pts
-            if timestamp is not None and packet.time_base is not None:
+            if timestamp is not None and packet.time_base:
                 self._read_until = max(self._read_until, (timestamp + (packet.duration or 0)) * packet.time_base)
-            if packet.stream.index == self.stream.index:
+            if packet.stream_index == self.stream.index:
                 self._packets += 1
                 if packet.has_sidedata("encryption_info"):
                     raise InputError(encrypted_message(self.location.name))
@@ -622,7 +624,7 @@ class Decoder:
 
 def _decoding_context(stream: VideoStream, name: str) -> VideoCodecContext:
     """The default decoder of a stream, unless that would ignore alpha: hidden parts would become visible."""
-    context = stream.codec_context
+    context = stream.cctx
     if context.name == "hevc" and has_alpha_layer(context.extradata or b""):
         raise InputError(f"{name} has an HEVC alpha layer, which cannot be read: export it as ProRes 4444")
     if context.name not in _ALPHA_DECODERS or stream.metadata.get("alpha_mode") != "1":
@@ -708,7 +710,7 @@ class Clock:
         """
         time: Fraction | None = None
         stamp = frame.dts if self.decoding_order else timestamp_of(frame)
-        if not self.is_counted and stamp is not None and frame.time_base is not None:
+        if not self.is_counted and stamp is not None and frame.time_base:
             time = stamp * frame.time_base
             self.origin = time if self.origin is None else self.origin
             time += self._jump - self.origin
@@ -742,13 +744,13 @@ class Timeline:
 
     def move(self, packet: Packet) -> None:
         """Shift the times of a packet to the continuous timeline. Takes packets in storage order."""
-        if packet.time_base is None:
+        if not packet.time_base:
             return
         shift, timestamp = self._shifts[-1], packet.pts if packet.dts is None else packet.dts
         # Sparse streams (subtitles, data) do not show where the clock jumps.
-        if packet.stream.type in ("video", "audio") and timestamp is not None:
+        if packet.stream is not None and packet.stream.type in ("video", "audio") and timestamp is not None:
             duration = (packet.duration or 0) * packet.time_base
-            shift = self._shift(packet.stream.index, timestamp * packet.time_base, duration)
+            shift = self._shift(packet.stream_index, timestamp * packet.time_base, duration)
         if shift:
             ticks = round(shift / packet.time_base)
             packet.pts = None if packet.pts is None else packet.pts + ticks

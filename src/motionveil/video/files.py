@@ -3,8 +3,6 @@
 All packages use these functions, so that a name means the same everywhere.
 """
 
-from __future__ import annotations
-
 import errno
 import hashlib
 import logging
@@ -238,7 +236,6 @@ def open_container(location: Location) -> av.container.InputContainer:
             "r",
             format=location.format,
             options=location.options,
-            metadata_errors="ignore",
             timeout=timeout,
         )
     except av.error.ExitError as error:
@@ -275,7 +272,7 @@ def video_stream(container: av.container.InputContainer, name: str) -> VideoStre
         raise InputError(f"{name} contains {what}: give a file with a video stream")
     best = container.streams.best("video")
     stream = next((video for video in videos if video is best), videos[0])
-    if stream.codec_context is None:
+    if stream.cctx is None:
         raise InputError(f"{name} has a video codec that this FFmpeg build cannot decode: convert the file to H.264")
     if "enc_key_id" in stream.metadata:  # Matroska; in MP4, packets are marked
         raise InputError(encrypted_message(name))
@@ -448,7 +445,7 @@ def is_truncated(container: str, path: Path) -> bool:
             if container == "gif":
                 return not _has_gif_trailer(data)
             return _is_truncated_matroska(data)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

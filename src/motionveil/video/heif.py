@@ -5,8 +5,6 @@ default installation: the wheels of pillow-heif are under the GPL, and pi-heif i
 overflow (CVE-2026-84383).
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
@@ -16,7 +14,6 @@ from typing import Any, cast
 
 import av
 import numpy as np
-from av.video.stream import VideoStream
 
 from .._core.concurrency import ordinary_scheduling
 from .._core.errors import InputError, OptionError
@@ -59,10 +56,10 @@ def _decode(path: Path, items: list[int]) -> dict[int, UInt8Array]:
     convert = RgbConverter(matrix=BT601)  # the MIAF default
     found: dict[int, UInt8Array] = {}
     with open_container(file_location(path)) as container:
-        wanted = [stream for stream in container.streams.video if stream.id in items]
-        for packet in cast("Iterator[av.Packet[VideoStream]]", container.demux(wanted)):
-            if packet.size and packet.stream.id not in found:
-                frames = packet.decode() or packet.stream.codec_context.decode(None)
+        wanted = tuple(stream for stream in container.streams.video if stream.id in items)
+        for packet in container.demux(wanted):
+            if packet.size and packet.stream is not None and packet.stream.id not in found:
+                frames = packet.decode() or packet.stream.cctx.decode(None)
                 found[packet.stream.id] = convert(frames[0])
     return found
 
@@ -198,9 +195,9 @@ def encode_heic(frame: UInt8Array, quality: int) -> bytes:
     buffer = BytesIO()
     with av.open(buffer, "w", format="mp4") as container:
         stream = container.add_stream("libx265", rate=1)
-        stream.height, stream.width = padded.shape[:2]
-        stream.pix_fmt = "yuv420p"
-        context = stream.codec_context
+        stream.cctx.height, stream.cctx.width = padded.shape[:2]
+        stream.cctx.pix_fmt = "yuv420p"
+        context = stream.cctx
         parameters = "log-level=error:info=0:pools=2:frame-threads=1:bframes=0"
         context.options = {"crf": str(round(5 + (100 - quality) / 2)), "preset": "medium", "x265-params": parameters}
         context.codec_tag = "hvc1"

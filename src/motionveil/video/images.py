@@ -224,7 +224,7 @@ def _in_srgb(image: Image.Image, profile: bytes) -> tuple[Image.Image, bool]:
                 shown = np.asarray(to_srgb.apply(Image.fromarray(colours).convert(mode)))[..., :3]
                 is_srgb = bool(np.abs(shown.astype(int) - colours).max() <= _MAX_PROFILE_DIFFERENCE)
             image = image if is_srgb else to_srgb.apply(image)
-        except (ImageCms.PyCMSError, OSError):
+        except ImageCms.PyCMSError, OSError:
             is_known = False
     if image.mode != mode:
         image = image.convert(mode)

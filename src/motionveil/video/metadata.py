@@ -247,7 +247,7 @@ def _position(gps: Mapping[int, Any]) -> str:
     """Latitude and longitude in degrees, if the GPS directory has both."""
     try:
         angles = [sum(float(part) / 60**index for index, part in enumerate(gps[tag])) for tag in (2, 4)]
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return "GPS data without a position"
     signs = [-1 if gps.get(tag) in ("S", "W") else 1 for tag in (1, 3)]
     return ", ".join(f"{sign * angle:.5f}" for sign, angle in zip(signs, angles, strict=True))

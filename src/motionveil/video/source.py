@@ -4,7 +4,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Self, TypeVar
+from typing import Self
 
 import cv2
 import numpy as np
@@ -13,8 +13,6 @@ from .. import imaging
 from .._core.errors import InputError, NoFramesError, OptionError
 from .._core.planar import Weights, as_planar
 from .._core.types import Clip, Picture, UInt8Array, UInt16Array, VideoInfo
-
-Pixels = TypeVar("Pixels", UInt8Array, UInt16Array)
 
 _MAX_SECONDS = 1e8  # three years
 _CLIP_BYTES = 2_000_000  # amortises the overhead per clip, and limits memory
@@ -174,7 +172,7 @@ class Source(ABC):
         self.close()
 
 
-def resized(frame: Pixels, size: tuple[int, int]) -> Pixels:
+def resized[Pixels: (UInt8Array, UInt16Array)](frame: Pixels, size: tuple[int, int]) -> Pixels:
     """Resize a (H, W, 3) frame to this (width, height): area average when shrinking, bilinear otherwise."""
     if (frame.shape[1], frame.shape[0]) == size:
         return frame

@@ -4,8 +4,6 @@
 audio and tags.
 """
 
-from __future__ import annotations
-
 import errno
 import math
 import os
@@ -19,6 +17,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Self, cast
 
 import av
+import av.filter
 import cv2
 import numpy as np
 from av.video.stream import VideoStream
@@ -431,7 +430,7 @@ class Encoder(_VideoFile):
         colours = info.colours if deep else None
         is_wide = colours is not None and (colours.primaries == BT2020 or colours.transfer in (PQ, HLG))
         self.stream = self._add_stream(options, colours, is_wide)
-        self._convert = YuvConverter(self.stream.pix_fmt or "", BT2020 if is_wide else None)
+        self._convert = YuvConverter(self.stream.cctx.pix_fmt or "", BT2020 if is_wide else None)
         strip = self._codec.strip
         self._strip = None if strip is None else av.BitStreamFilterContext(strip, self.stream)
 
@@ -440,27 +439,28 @@ class Encoder(_VideoFile):
         stream = cast(
             "VideoStream", self.container.add_stream(codec.encoder, rate=info.frame_rate.limit_denominator(65535))
         )
-        stream.pix_fmt = codec.pixel_format if colours is None else codec.deep_format or codec.pixel_format
+        pixel_format = codec.pixel_format if colours is None else codec.deep_format or codec.pixel_format
+        stream.cctx.pix_fmt = pixel_format
         # Chroma at half the resolution needs even sides, and players reject any other.
-        is_padded = "420" in stream.pix_fmt
-        stream.width, stream.height = (side + side % 2 * is_padded for side in (info.width, info.height))
+        is_padded = "420" in pixel_format
+        stream.cctx.width, stream.cctx.height = (side + side % 2 * is_padded for side in (info.width, info.height))
         if self._is_spherical:
             stream.metadata["title"] = PLACEHOLDER
-        context = stream.codec_context
+        context = stream.cctx
         context.time_base = self._time_base
         options = {**codec.options, **options}
         if colours is not None:
             for name, more in _mastering_options(codec.encoder, colours).items():
                 options[name] += f":{more}"
-        context.options = options
+        context.options = {**options}
         context.thread_count = 2  # each thread buffers frames, and the cores are needed elsewhere
         if codec.tag is not None and self.container.format.name in ("mp4", "mov"):
             context.codec_tag = codec.tag
         context.sample_aspect_ratio = info.sample_aspect_ratio.limit_denominator(255)
         if self.container.format.name == "avi":
             context.max_b_frames = 0  # AVI stores no display order
-        if stream.pix_fmt.startswith("yuv"):
-            matrix = BT709 if default_matrix(stream.height) == BT709 else SMPTE170M
+        if pixel_format.startswith("yuv"):
+            matrix = BT709 if default_matrix(stream.cctx.height) == BT709 else SMPTE170M
             context.color_primaries = context.color_trc = matrix
             context.colorspace = BT2020 if is_wide else matrix
             context.color_range = LIMITED
@@ -470,7 +470,7 @@ class Encoder(_VideoFile):
 
     def start(self, audio: str | Path | None, tags: str | Path | None, target: Path) -> list[str]:
         size, notices = f"{self._info.width}x{self._info.height}", []
-        if (padded := f"{self.stream.width}x{self.stream.height}") != size:
+        if (padded := f"{self.stream.cctx.width}x{self.stream.cctx.height}") != size:
             notices.append(f"the size {size} is odd, which players reject: it is padded to {padded}")
         try:
             return notices + super().start(audio, tags, target)
@@ -486,7 +486,7 @@ class Encoder(_VideoFile):
             tick = max(tick, last + 1)
             self._gap = tick - last
             self._encode_held(self._gap)
-        rows, columns = self.stream.height - frame.shape[0], self.stream.width - frame.shape[1]
+        rows, columns = self.stream.cctx.height - frame.shape[0], self.stream.cctx.width - frame.shape[1]
         padded: Any = np.pad(frame, [(0, rows), (0, columns), (0, 0)], "edge") if rows or columns else frame
         self._held = self._convert(padded)
         self._held.pts = tick
@@ -515,7 +515,7 @@ class Encoder(_VideoFile):
 
     def append(self, segment: Segment) -> None:
         """Add the packets of a segment."""
-        if segment.header != self.stream.codec_context.extradata:
+        if segment.header != self.stream.cctx.extradata:
             raise OptionError("a worker encodes video differently: install the same versions on all machines")
         for data, pts, dts, duration, is_keyframe in segment.packets:
             packet, last = av.Packet(data), self._last_packet
@@ -586,7 +586,7 @@ def encode_segment(
         for frame, time in frames:
             recorder.write(frame, time)
         recorder._flush()
-        return Segment(recorder.stream.codec_context.extradata, packets)
+        return Segment(recorder.stream.cctx.extradata, packets)
 
 
 def _mastering_options(encoder: str, colours: Colours) -> dict[str, str]:
@@ -646,10 +646,10 @@ class AudioTracks:
         self._next: Packet | None = None
 
     def _add(self, stream: av.AudioStream, source: str | Path, suffix: str) -> None:
-        if cast("av.AudioCodecContext | None", stream.codec_context) is None:
+        if cast("av.AudioCodecContext | None", stream.cctx) is None:
             self.notices.append(f"an audio track of {source} has a codec that FFmpeg does not support: it is dropped")
             return
-        kind, encoder = stream.codec_context.name, _AUDIO_ENCODERS.get(self._output.format.name)
+        kind, encoder = stream.cctx.name, _AUDIO_ENCODERS.get(self._output.format.name)
         try:
             self._copied[stream.index] = self._output.add_stream_from_template(stream)
         except ValueError as error:
@@ -673,7 +673,7 @@ class AudioTracks:
         """Packets that begin within the output, with their output times."""
         lasts: dict[int, Fraction] = {}
         for packet in self._decoder.packets():
-            index = packet.stream.index
+            index = packet.stream_index
             if index not in self._copied and index not in self._encoded:
                 continue
             if packet.has_sidedata("encryption_info"):
@@ -704,9 +704,9 @@ class _EncodedTrack:
         rates = av.Codec(encoder, "w").audio_rates
         rate = source.rate if not rates or source.rate in rates else 48_000
         self._stream = cast("av.AudioStream", output.add_stream(encoder, rate=rate))
-        self._stream.codec_context.flags |= _BITEXACT
+        self._stream.cctx.flags |= _BITEXACT
         # Downmix to stereo at most: encoders differ in the multichannel layouts that they accept.
-        self._stream.codec_context.layout = "mono" if source.channels == 1 else "stereo"
+        self._stream.cctx.layout = "mono" if source.cctx.channels == 1 else "stereo"
         self._graph: av.filter.Graph | None = None
 
     def packets(self, packet: Packet, shift: Fraction) -> Iterator[Packet]:
@@ -726,7 +726,7 @@ class _EncodedTrack:
                 )
                 fill = self._graph.add("aresample", "async=1:first_pts=0")
                 self._graph.link_nodes(source, fill, self._graph.add("abuffersink")).configure()
-            if frame.pts is not None and frame.time_base is not None:
+            if frame.pts is not None and frame.time_base:
                 frame.pts = round((frame.pts * frame.time_base - shift) * frame.sample_rate)
                 frame.time_base = Fraction(1, frame.sample_rate)
             yield from self._encoded(self._graph, frame)
@@ -742,6 +742,6 @@ class _EncodedTrack:
         while True:
             try:
                 filtered = cast("av.AudioFrame", graph.pull())
-            except (av.error.BlockingIOError, av.error.EOFError):
+            except av.error.BlockingIOError, av.error.EOFError:
                 return
             yield from self._stream.encode(filtered)

@@ -1,7 +1,5 @@
 """The networks of a training run (f_d, f_T and the f_b), their optimisers, and batching."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple

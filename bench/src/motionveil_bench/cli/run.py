@@ -1,7 +1,5 @@
 """motionveil bench run, learn, search, report, networks"""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from math import ceil

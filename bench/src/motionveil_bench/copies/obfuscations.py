@@ -1,7 +1,5 @@
 """The obfuscations that tables compare, by the names that results use."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

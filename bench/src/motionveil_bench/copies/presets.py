@@ -1,7 +1,5 @@
 """Named settings of both methods, in one form that experiments can vary and record."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, cached_property
 from pathlib import Path
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import numpy as np
 
@@ -19,7 +19,6 @@ from motionveil.pipeline.methods import Wanted
 
 from .presets import Preset
 
-Result = TypeVar("Result")
 _MAX_BYTES = 1_000_000_000  # thousands of frames with the embedded encoder, hundreds with DINO and RAFT
 
 
@@ -32,7 +31,7 @@ class ResultCache:
         self._results: dict[object, Any] = {}
         self._lock = threading.Lock()
 
-    def get_or_compute(self, key: object, compute: Callable[[], Result]) -> Result:
+    def get_or_compute[Result](self, key: object, compute: Callable[[], Result]) -> Result:
         """Return the cached result for a key, or compute it.
 
         When the cache is full, new results are not stored. Evicting the oldest instead would leave no hits at all when
@@ -66,7 +65,7 @@ class _CachedNetwork:
     def __repr__(self) -> str:
         return repr(self._network)
 
-    def _cached(self, compute: Callable[[], Result], *key: object) -> Result:
+    def _cached[Result](self, compute: Callable[[], Result], *key: object) -> Result:
         # Not by fingerprint, which extractors at several resolutions may share.
         return self._cache.get_or_compute((id(self._network), *key), compute)
 

@@ -1,7 +1,5 @@
 """Transfer of templates from one feature extractor to another, by locating them in frames."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -5,17 +5,16 @@ import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from motionveil import InputError
 
 from ..files import read_text
 
 Line = Mapping[str, str]  # the values of one line by column
-Item = TypeVar("Item")
 
 
-def read_lines(
+def read_lines[Item](
     path: Path, parse: Callable[[Line], Item], columns: Sequence[str] = (), *, ends_early: bool = False
 ) -> list[Item]:
     """Parse each row of a CSV file with a header.

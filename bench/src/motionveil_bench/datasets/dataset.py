@@ -7,14 +7,14 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import ClassVar, Literal, TypeVar
+from typing import ClassVar, Literal
 
 from motionveil import InputError, OptionError
 
 from ..records import ACTION, Record, Split, Task
 
 SplitPart = Literal["train", "validation", "test", ""]  # the part of a split that a clip is in; empty if it is left out
-Item = TypeVar("Item", bound=Hashable)
+
 
 LISTS = "https://github.com/f-ilic/SelectivePrivacyPreservation"  # code of Ilic et al. (CVPR 2024), with annotations
 _OPPOSITE = {"left": "right", "right": "left", "clockwise": "anticlockwise", "anticlockwise": "clockwise"}
@@ -189,7 +189,7 @@ def split_by(records: Sequence[Record], part_of: Callable[[Record], SplitPart]) 
     return Split(tuple(parts["train"]), tuple(parts["validation"]), tuple(parts["test"]))
 
 
-def rotated(items: Iterable[Item], fold: int) -> dict[Item, SplitPart]:
+def rotated[Item: Hashable](items: Iterable[Item], fold: int) -> dict[Item, SplitPart]:
     """Assign items to parts such that each item is in the test part of exactly one of three folds.
 
     Every third item goes to test, and every fifth of the rest to validation.

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from pathlib import Path
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 
 from motionveil import InputError
 
@@ -16,7 +16,6 @@ FOLDER = "testTrainMulti_7030_splits"
 # File name suffix: visible body parts, camera motion, people, viewpoint, quality, number.
 _TAGS = re.compile(r"_[hlfu]_(nm|cm)_np\d+_(fr|ba|le|ri)_(bad|med|goo)_\d+\.avi$")
 _USE = {"0": "", "1": "train", "2": "test"}
-Value = TypeVar("Value")
 
 
 class HMDB51(AnnotatedDataset):
@@ -212,7 +211,7 @@ def _identifiable(frames: Mapping[str, Sequence[str | None]]) -> list[tuple[str,
     ]
 
 
-def _runs(values: Iterable[Value | None]) -> Iterator[tuple[int, int, Value]]:
+def _runs[Value](values: Iterable[Value | None]) -> Iterator[tuple[int, int, Value]]:
     """Return (start, stop, value) of consecutive equal values other than None."""
     start = 0
     for value, run in groupby(values):

@@ -1,12 +1,10 @@
 """Experiments: which networks are trained on which clips, and evaluated on which."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 from msgspec import Meta
 
@@ -29,7 +27,6 @@ from ..training import Training
 
 Seeds = Annotated[int, Meta(ge=1, le=1000)]
 PRIVACY = "privacy"  # stands for all tasks of a dataset except the action
-Changed = TypeVar("Changed", bound=TypedSettings)
 
 
 @dataclass(frozen=True)
@@ -251,7 +248,7 @@ class Experiment:
         return protocol == "two_fold" and run.task == ACTION and run.obfuscator in self.learned
 
 
-def changed(settings: Changed, changes: Mapping[str, Any], where: str) -> Changed:
+def changed[Changed: TypedSettings](settings: Changed, changes: Mapping[str, Any], where: str) -> Changed:
     """Apply overrides to settings. Raises OptionError, with the location, for unknown keys or invalid values."""
     check_names_of(changes, kinds_of(type(settings)), where)
     try:

@@ -1,7 +1,5 @@
 """A rehearsal runs all parts of an experiment in miniature, to find errors before a long run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import torch
 from filelock import Timeout
@@ -25,8 +25,6 @@ from ..training import is_finished
 from .evaluator import Evaluator
 from .experiment import Experiment, TrainingRun, Work
 from .rehearsal import Miniature
-
-Item = TypeVar("Item")
 
 
 @dataclass(frozen=True)
@@ -306,7 +304,7 @@ class Benchmark:
         return self._existing.get(key, [])
 
 
-def _process_all(items: Sequence[Item], place: Callable[[Item], Path], do: Callable[[Item, int], None]) -> None:
+def _process_all[Item](items: Sequence[Item], place: Callable[[Item], Path], do: Callable[[Item, int], None]) -> None:
     """Process all items. Items locked by another process are retried later.
 
     place: returns the lock path of an item. do: called with the item and the number completed.

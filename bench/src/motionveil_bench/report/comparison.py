@@ -11,7 +11,7 @@ from ..models import NETWORKS
 from ..records import ACTION, Row
 from ..settings import ASSETS
 from .names import DATASETS, FLOORS, TEXTS, listed, obfuscator_name, role, titled
-from .pooling import Estimate, Item, average, difference, grouped, pool, tradeoff
+from .pooling import Estimate, average, difference, grouped, pool, tradeoff
 from .study import Attribute, Recogniser, Study
 from .tables import EMPTY, NAME, Line, Table, by_role, percent, plain, points, ranked, ratio, table
 
@@ -127,7 +127,7 @@ def class_tables(study: Study) -> list[Table]:
     return tables
 
 
-def by_class(values: Mapping[str, Item], shown: Callable[[Item], str]) -> Line:
+def by_class[Item](values: Mapping[str, Item], shown: Callable[[Item], str]) -> Line:
     """The cells of a line with a column for each class, at most 24."""
     return {(name.replace("_", " "), ""): shown(value) for name, value in [*values.items()][:24]}
 

@@ -332,7 +332,7 @@ def matrix_of(rows: Iterable[Row], count: int) -> npt.NDArray[np.float64] | None
     """The sum of the confusion matrices of rows, normalised per class; None if any is not (count, count) counts."""
     try:
         total = np.sum([np.asarray(row.detail["confusion"], np.float64) for row in rows], axis=0)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     if total.shape != (count, count) or not (total >= 0).all():
         return None

@@ -8,7 +8,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import sqrt
 from statistics import fmean
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -16,8 +16,6 @@ import numpy.typing as npt
 from ..evaluation import Interval, f_lambda, mean_interval
 from ..records import Row
 
-Item = TypeVar("Item")
-Key = TypeVar("Key", bound=Hashable)
 _Z = 1.959964  # z-score for a two-sided 95% interval
 
 
@@ -54,7 +52,7 @@ def wilson(value: float, count: float) -> Interval:
     return min(value, max(0.0, centre - half)), max(value, min(1.0, centre + half))
 
 
-def grouped(items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
+def grouped[Item, Key: Hashable](items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
     """Group items by key, in order of appearance."""
     found: dict[Key, list[Item]] = {}
     for item in items:
@@ -84,7 +82,7 @@ def pool(rows: Sequence[Row]) -> Estimate:
 
     def pooled(name: str) -> float:
         means = [[fmean(getattr(row, name) for row in fold) for fold in group] for group in groups]
-        return fmean(map(fmean, means, clips))
+        return fmean(map(fmean, means, clips, strict=False))
 
     value, total, counted = pooled("value"), max(map(sum, clips)), rows[0].metric == "top1"
     interval, outcomes = rows[0].interval if len(rows) == 1 else None, {}

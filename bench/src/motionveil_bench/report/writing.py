@@ -155,7 +155,7 @@ def _unchanged(folder: Path) -> list[Path]:
     """Files of an earlier report that were not modified."""
     try:
         lines = (folder / WRITTEN).read_text(encoding="utf-8").splitlines()
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return []
     found = []
     for line in lines:

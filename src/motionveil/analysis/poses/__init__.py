@@ -1,7 +1,5 @@
 """A second look at each body, once it is tracked and outlined. Whatever it moves stays covered, see `adoption`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Gives somebody a new pose. Their first limbs and head stay covered."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 Each kind of joint has a heatmap, and each kind of bone a part affinity field (Cao et al., CVPR 2017).
 """
 
-from __future__ import annotations
-
 from ...scene.keypoints import ANKLE, ELBOW, HIP, KNEE, SHOULDER, TOE, WRIST
 
 SKULL = 22

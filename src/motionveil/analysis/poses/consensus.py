@@ -4,8 +4,6 @@ One look follows the joints of the last keyframe, as the network was meant to (B
 disagrees are there more. Lengths are in upper arms.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A forearm has one owner, but the pose network also gives it to whomever it passes. Lengths are in upper arms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

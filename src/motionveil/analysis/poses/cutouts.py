@@ -4,8 +4,6 @@ It then fills any outline with a body, even that of a chair. So it is only asked
 and never about their head.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

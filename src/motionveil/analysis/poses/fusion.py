@@ -3,8 +3,6 @@
 That network is more exact, but it cannot be told whom to look at, and is as sure of a guess as of what it sees.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from heapq import nlargest
@@ -182,7 +180,7 @@ def _body_of(trunk: Trunk) -> Float32Array:
 def _head_of(trunk: Trunk, reach: float, area: int) -> Float32Array:
     """A head whose turn is left to `turned`. area: its cells."""
     down, radius = (
-        direction(0.8 * trunk.shoulders.mean() + 0.2 * trunk.hips.mean() - trunk.skull),
+        direction(complex(0.8 * trunk.shoulders.mean() + 0.2 * trunk.hips.mean() - trunk.skull)),
         radius_of_head(reach, area),
     )
     centre = trunk.skull - 0.1 * radius * down

@@ -1,7 +1,5 @@
 """Which of DINOv2's limbs a body gets. Lengths are in upper arms."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

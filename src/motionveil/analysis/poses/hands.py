@@ -1,7 +1,5 @@
 """Hands are found in wide squares, which forgive a poor guess. Their fingers are then measured in tight ones."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

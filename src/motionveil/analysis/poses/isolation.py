@@ -1,7 +1,5 @@
 """Looks at a body with all that surrounds it faded out. Lengths are in upper arms."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import cv2

@@ -1,7 +1,5 @@
 """Looks of the pose network at somebody who is already outlined."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import cv2
@@ -48,7 +46,7 @@ class Look(NamedTuple):
     def overlap(self, person: Detection) -> float:
         """The IoU of its silhouette with somebody's."""
         seen, own = self.silhouette, person.silhouette_in(whole(self.grid))
-        return float((seen & own).sum() / max(1, (seen | own).sum()))
+        return float((seen & own).sum() / max(1, int((seen | own).sum())))
 
 
 def look_at(square: Square, finder: Finder, *, only: Detection | None = None, in_mirror: bool = False) -> Look:

@@ -1,7 +1,5 @@
 """From DINOv2's heatmaps and affinity fields to a trunk and limbs. Points are complex numbers x + iy, in cells."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any, NamedTuple
 

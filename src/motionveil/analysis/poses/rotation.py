@@ -1,7 +1,5 @@
 """Whoever falls, lies, bends or tumbles may be at any angle. The pose network needs their spine upright."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

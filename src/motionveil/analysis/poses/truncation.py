@@ -3,8 +3,6 @@
 So it is shown a picture in which their chest and head are painted in. Lengths are relative to their full height.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from heapq import nlargest

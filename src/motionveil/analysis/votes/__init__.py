@@ -3,8 +3,6 @@
 Flow carries what they found in neighbouring keyframes into this one, where it votes. No vote takes away cover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A lone hand without landmarks borrows those of another keyframe. Its bare silhouette would be a lump of flesh."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The vote on the place, size and turn of a head. Estimates from a face, from joints and from the parts all differ."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

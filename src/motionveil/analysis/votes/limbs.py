@@ -1,7 +1,5 @@
 """The vote on joints (Pfister et al., ICCV 2015). The pose network misplaces a limb in every twentieth keyframe."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The vote on each cell, as in label propagation (Badrinarayanan et al., CVPR 2010). It decides only what is drawn."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The keyframes that vote in another one, and how much their votes count in each place."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
