@@ -7,7 +7,7 @@ which the part is unknown.
 Heads are split where face landmarks found in differently cut crops agree. A pixel gets a fine label only where its
 place in the face and its colour say the same; all else stays 11, and borders between parts are ignored.
 
-Needs an environment of its own with Python 3.12 and ``pip install mediapipe==0.10.21``, whose landmark models come with it.
+Needs an environment of its own with Python 3.12 and ``mediapipe==0.10.21``, whose landmark models come with it.
 """
 
 import argparse

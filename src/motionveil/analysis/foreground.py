@@ -141,7 +141,7 @@ class _Foreground:
     def __init__(self, look: Look, tuning: Tuning, grid: tuple[int, int]) -> None:
         self._look, self._tuning, self._grid, self._due = look, tuning, grid, -np.inf
         self._background: _Background | None = None
-        self._before: list[Detection] = []  # those who were found in the last keyframe, and have had joints
+        self._before: list[Detection] = []  # the numbered people of the last keyframe who have had joints
         self._lost = {0: np.zeros(grid, bool)}  # the foreground that each track has turned into; 0 for those that end
         self._since: dict[int, float] = {}  # when they were lost
         self._places = np.zeros(grid, bool)  # all of that foreground
@@ -179,7 +179,7 @@ class _Foreground:
                 self._lost[each.track] = place | self._lost.get(each.track, False)
                 self._since[each.track] = time
         known = {each.track for each in self._before}
-        self._before = [each for each in found if each.has_joints or each.track in known]
+        self._before = [each for each in found if each.number and (each.has_joints or each.track in known)]
         back = {each.track for each in found if each.has_joints and each.score >= CERTAIN}
         for track, since in [*self._since.items()]:
             if track in back or time - since > self._tuning.join_seconds:
