@@ -210,7 +210,10 @@ def train(options: argparse.Namespace) -> None:
             data["train"], size=phase.size, batch=phase.batch, mixture=Mixture(plain=phase.plain), hardness=hardness,
             seed=options.seed + step + 1,
         )  # fmt: skip
-        loader = torch.utils.data.DataLoader(stream, batch_size=None, num_workers=1, prefetch_factor=8)
+        # A fork shares the photos instead of copying them.
+        loader = torch.utils.data.DataLoader(
+            stream, batch_size=None, num_workers=1, prefetch_factor=8, multiprocessing_context="fork"
+        )
         begin = time.monotonic()
         for images, labels, people in loader:
             done = progress()

@@ -35,7 +35,10 @@ class Crops(torch.utils.data.Dataset[Crop]):
 def train(network: FenceNetwork, photos: Sequence[Photo], steps: int) -> Iterator[float]:
     """Yield the loss after each step."""
     optimiser = Muon(network.parameters(), weight_decay=0.05)
-    batches = torch.utils.data.DataLoader(Crops(photos), _BATCH, sampler=range(steps * _BATCH), num_workers=1)
+    # A fork shares the photos instead of copying them.
+    batches = torch.utils.data.DataLoader(
+        Crops(photos), _BATCH, sampler=range(steps * _BATCH), num_workers=1, multiprocessing_context="fork"
+    )
     has_bfloat16 = bool(torch.cpu.get_capabilities().get("avx512_bf16"))
     for step, (images, targets, people) in enumerate(batches):
         optimiser.param_groups[0]["lr"] = _RATE * min((step + 1) / 50, 1, 1.4 * (1 - step / steps))

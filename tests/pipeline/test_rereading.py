@@ -1,13 +1,16 @@
 """Keyframes are read again in either direction."""
 
 import warnings
+from fractions import Fraction
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 
 from motionveil._core.types import Inset
 from motionveil.analysis.analyser import Analyser
+from motionveil.imaging import differs
 from motionveil.pipeline import rereading
 from motionveil.pipeline.rereading import frames_at
 from motionveil.pipeline.runner import Window
@@ -37,6 +40,25 @@ def test_they_are_the_frames_that_were_analysed(
     for frame, own in zip(frames_at([each.time for each in expected], video, window, analyser), expected, strict=True):
         assert frame is not None
         assert np.array_equal(frame.picture, own.picture)
+
+
+@pytest.mark.parametrize(("suffix", "passes"), [(".avi", 1), (".mkv", 14)])
+def test_a_video_without_seeks_is_read_only_once(
+    tmp_path: Path, suffix: str, passes: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    video = written(tmp_path / f"walk{suffix}", film(40, (RED, lambda index: 10 + 3 * index)), Fraction(1))
+    times, read = [9.0, *times_in(video, Window())[::-1]], Mock(wraps=rereading._in_order)
+    expected = [*frames_at(times[::-1], video, Window(), Analyser(None))][::-1]
+    monkeypatch.setattr(rereading, "_HELD", 3)
+    monkeypatch.setattr(rereading, "_in_order", read)
+    missing, *frames = frames_at(times, video, Window(), Analyser(None))
+    assert (missing, read.call_count) == (None, passes)
+    for frame, own in zip(frames, expected[1:], strict=True):
+        assert frame is not None
+        assert own is not None
+        assert frame.time == own.time
+        assert not differs(frame.picture, own.picture, 8).any()
+        assert np.abs(frame.bright.astype(int) - own.bright).mean() < 2
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["forwards", "backwards"])

@@ -74,6 +74,20 @@ def test_other_files_are_no_library(content: bytes, tmp_path: Path) -> None:
         TemplateLibrary.load(tmp_path / "none")
 
 
+def test_a_library_in_a_forbidden_folder_is_not_passed_over(monkeypatch: pytest.MonkeyPatch) -> None:
+    path, stat = Path("/forbidden/templates.safetensors"), Path.stat
+
+    def refusing(self: Path, *, follow_symlinks: bool = True) -> object:
+        if self == path:
+            raise PermissionError
+        return stat(self, follow_symlinks=follow_symlinks)
+
+    monkeypatch.setenv("MOTIONVEIL_TEMPLATES", str(path))
+    monkeypatch.setattr(Path, "stat", refusing)
+    with pytest.raises(TemplateError, match="check its permissions"):
+        default_library()
+
+
 def test_a_library_that_cannot_be_written_says_so(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(OutputError, match="choose another path"):

@@ -274,10 +274,23 @@ def check_folder(folder: Path) -> None:
         raise OutputError(f"the folder {existing} is not writable; choose another one")
 
 
+def is_missing(path: Path) -> bool:
+    """Whether nothing is at a path. `Path.exists` also says so if its folder may not be searched."""
+    try:
+        path.stat()
+    except PermissionError:
+        return False
+    except OSError, ValueError:
+        return True
+    return False
+
+
 def read_small_text(path: Path) -> str:
     """Read a UTF-8 file of at most 10 MB. Raises InputError if it is not a file, too large, or not text."""
     if not path.is_file():
-        raise InputError(f"{path} {'is not a file' if path.exists() else 'does not exist'}; give a file")
+        raise InputError(
+            f"{path} {'does not exist' if is_missing(path) else 'is not a file that can be read'}; give a file"
+        )
     try:
         with path.open("rb") as file:
             data = file.read(10_000_001)

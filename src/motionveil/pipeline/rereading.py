@@ -1,17 +1,23 @@
-"""Reads the keyframes of a video again, forwards or backwards, so that no pixels need to be stored."""
+"""Reads the keyframes of a video again, forwards or backwards."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+import cv2
+import numpy as np
+import simplejpeg
+
 from .._core.errors import NoFramesError
+from .._core.spill import spill
 from .._core.types import Clip
 from ..analysis.analyser import Analyser
 from ..analysis.keyframes import Frame
 from .runner import Window
 
 _HELD = 64  # frames that are reversed at a time
+_QUALITY = 95  # of frames on the disk, as JPEG
 _EARLY = 1e-4  # seconds by which a seek precedes its frame, so that rounding cannot skip it
 
 
@@ -20,15 +26,36 @@ def frames_at(
 ) -> Iterator[Frame | None]:
     """Yield the frames at times in ascending or descending order; see `Analyser.stills`. Raises InputError.
 
-    Going backwards needs seeks. A frame is None if it has another time after one, as in some damaged files.
+    Going backwards needs seeks, or else a temporary file (OutputError). A frame is None if it has another time after
+    a seek, as in some damaged files.
     """
     if times[0] <= times[-1]:
         yield from _in_order(times, source, window, analyser)
+        return
+    with window.open(source) as reader:
+        can_seek = reader.can_seek
+    if not can_seek and len(times) > _HELD:
+        yield from _reversed_on_disk(_in_order(times[::-1], source, window, analyser))
         return
     for first in range(0, len(times), _HELD):
         part = times[first : first + _HELD][::-1]
         start = window.start if first + _HELD >= len(times) else max(part[0] - _EARLY, 0)
         yield from reversed([*_in_order(part, source, replace(window, start=start), analyser)])
+
+
+def _reversed_on_disk(frames: Iterable[Frame | None]) -> Iterator[Frame | None]:
+    """To read an AVI from its start for every few frames would take longer than its analysis."""
+    emptied, nothing = list[Frame | None](), np.empty(0, np.uint8)
+    with spill() as stack:
+        for frame in frames:
+            for pixels in (cv2.cvtColor(frame.picture, cv2.COLOR_YCrCb2RGB), frame.image) if frame else ():
+                stack.push(simplejpeg.encode_jpeg(np.ascontiguousarray(pixels), _QUALITY))
+            emptied.append(frame and replace(frame, image=nothing, picture=nothing))
+        for frame in reversed(emptied):
+            if frame is not None:
+                image, picture = (simplejpeg.decode_jpeg(stack.pop()) for _ in range(2))
+                frame = replace(frame, image=image, picture=cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
+            yield frame
 
 
 def _in_order(

@@ -14,7 +14,7 @@ import safetensors
 import safetensors.numpy
 
 from .. import imaging
-from .._core.atomic_files import locked, write_file
+from .._core.atomic_files import is_missing, locked, write_file
 from .._core.errors import OptionError, TemplateError
 from .._core.types import BODY_PARTS, Float32Array, Mask, Point, UInt8Array
 from ..networks.features import DescriptorGrid, FeatureExtractor
@@ -182,9 +182,9 @@ class TemplateLibrary:
         """Read a file written by `save`. Raises TemplateError if it is missing or invalid; safe for untrusted files."""
         path = Path(path)
         try:
-            if not path.exists():
+            if is_missing(path):
                 raise TemplateError(f"the template library {path} does not exist; check the path")
-            if not path.is_file() or path.stat().st_size > _MOST_BYTES:
+            if path.stat().st_size > _MOST_BYTES or not path.is_file():
                 raise ValueError
             with safetensors.safe_open(str(path), framework="numpy") as file:
                 metadata = file.metadata()
@@ -194,6 +194,8 @@ class TemplateLibrary:
                 if len(header) > _MOST_TEMPLATES:
                     raise TemplateError(f"more than {_MOST_TEMPLATES} templates; remove some")
                 return cls(_read(file, key, entry) for key, entry in header.items())
+        except PermissionError as error:
+            raise TemplateError(f"the template library {path} cannot be read; check its permissions") from error
         except TemplateError as error:
             raise error if str(path) in str(error) else TemplateError(f"{path}: {error}") from error
         except Exception as error:
@@ -245,7 +247,7 @@ def default_library() -> TemplateLibrary:
         ```
     """
     path = user_library_path()
-    return built_in_library().with_templates(TemplateLibrary.load(path) if path.exists() else ())
+    return built_in_library().with_templates(() if is_missing(path) else TemplateLibrary.load(path))
 
 
 def change_user_library(change: Callable[[TemplateLibrary], TemplateLibrary]) -> None:

@@ -91,6 +91,7 @@ class StreamSource(Source):
                 raise InputError(f"{self.name} has {what}: export it as HDR10, HLG or SDR")
             self.info = self._describe(self._unread, first)
             ends = self._unread.timeline is None  # otherwise the end is unknown before everything is read
+            self.can_seek = ends and self._unread.origin is not None and not self._unread.is_raw
             if ends and options.start and self.info.duration is not None and options.first >= self.info.duration:
                 raise self._no_frames()
         except BaseException:

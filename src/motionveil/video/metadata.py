@@ -74,7 +74,7 @@ def read_contents(path: str | Path) -> Contents:
         found.tags += [Tag("file", name, value) for name, value in container.metadata.items()]
         for stream in container.streams:
             # Data streams, and streams that FFmpeg cannot decode, have no codec context.
-            context: Any = getattr(stream, "codec_context", None)
+            context: Any = stream.cctx
             codec = "unknown" if context is None else str(context.name)
             size = (context.width, context.height) if stream.type == "video" and context is not None else None
             is_cover = bool(stream.disposition & Disposition.attached_pic)

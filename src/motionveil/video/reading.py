@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 import av
 
+from .._core.atomic_files import is_missing
 from .._core.errors import InputError
 from .._core.types import UInt8Array, VideoInfo
 from .decoder import StreamSource
@@ -124,7 +125,7 @@ def _open_path(text: str, options: ReadOptions) -> Source:
         if images := images_in(path):
             return ImageSource(text, images, options, is_sequence=True)
         raise InputError(f"the folder {path} contains no images: pass those of one video, or videos like {path}/*.mp4")
-    if not path.exists():
+    if is_missing(path):
         if not is_pattern(text):
             raise InputError(f"{path} does not exist: check the name and the folder")
         if images := images_matching(text):

@@ -97,6 +97,7 @@ class Source(ABC):
 
     Attributes:
         info: Size, frame rate and more.
+        can_seek: Whether it begins in the middle without reading all that comes before.
         name: The name used in messages.
         notices: Messages for the user. Those about damage are added while reading.
         set_aside: With ``full_depth``, frames at full bit depth: `Clip.start` → (T, H, W, 3) uint16, in the primaries
@@ -104,6 +105,7 @@ class Source(ABC):
     """
 
     info: VideoInfo
+    can_seek = False
 
     def __init__(self, name: str, options: ReadOptions) -> None:
         self.name, self.options = name, options

@@ -702,7 +702,7 @@ class _EncodedTrack:
 
     def __init__(self, output: av.container.OutputContainer, encoder: str, source: av.AudioStream) -> None:
         rates = av.Codec(encoder, "w").audio_rates
-        rate = source.rate if not rates or source.rate in rates else 48_000
+        rate = source.cctx.rate if not rates or source.cctx.rate in rates else 48_000
         self._stream = cast("av.AudioStream", output.add_stream(encoder, rate=rate))
         self._stream.cctx.flags |= _BITEXACT
         # Downmix to stereo at most: encoders differ in the multichannel layouts that they accept.
