@@ -27,7 +27,6 @@ ALLOWED = {
     "av": set[str](),
     "openvino": set[str](),
     "click": {"cli"},
-    "tqdm": {"cli"},
     "jinja2": {"pages"},
     "matplotlib": {"report"},
     "pandas": {"report"},

@@ -179,7 +179,6 @@ def test_unknown_size_is_refused() -> None:
         RAFT("medium")
 
 
-@pytest.mark.filterwarnings("ignore::torch.jit.TracerWarning")
 def test_openvino_gets_the_same(network: RAFT) -> None:
     class Short(torch.nn.Module):  # type: ignore[name-defined]
         """All iterations are alike, and tracing takes long: two are enough."""
@@ -194,7 +193,7 @@ def test_openvino_gets_the_same(network: RAFT) -> None:
     openvino = import_openvino()
     first, second = (torch.tensor(images).float() for images in random_images(131, 150))
     with torch.no_grad():
-        model = openvino.convert_model(Short(), example_input=(first, second))
+        model = openvino.convert_model(torch.export.export(Short(), (first, second)))
     compiled = openvino.Core().compile_model(model, "CPU", {"INFERENCE_PRECISION_HINT": "f32"})
     assert difference(compiled((first, second))[0], flow_of(network, first.numpy(), second.numpy(), 2)) < 0.05
 

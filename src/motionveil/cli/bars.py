@@ -1,6 +1,7 @@
 """Progress bars on the terminal."""
 
 import sys
+import threading
 from collections.abc import Callable
 from typing import Any, Self
 
@@ -12,9 +13,15 @@ from ..pipeline.runner import Progress
 from .terminal import is_quiet
 
 
+class _Bar(tqdm):  # type: ignore[misc]
+    _lock = threading.RLock()  # tqdm's own starts a process, which warns of a leaked semaphore after an interrupt
+
+
 def make_bar(name: str, **options: Any) -> Any:
     """Create a tqdm bar. It appears after two seconds, and disappears at the end."""
-    return tqdm(desc=printable(name), delay=2, disable=is_quiet() or None, dynamic_ncols=True, leave=False, **options)
+    return _Bar(
+        desc=printable(name), disable=is_quiet() or None, dynamic_ncols=True, leave=False, **{"delay": 2} | options
+    )
 
 
 class ProgressBar:
@@ -53,5 +60,5 @@ class BatchBar(ProgressBar):
 
     def pause(self, function: Callable[[Any], object], argument: object) -> None:
         """Call a function that prints lines, while the bar is hidden."""
-        with tqdm.external_write_mode(file=sys.stderr):
+        with _Bar.external_write_mode(file=sys.stderr):
             function(argument)

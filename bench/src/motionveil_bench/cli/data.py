@@ -4,11 +4,11 @@ from pathlib import Path
 from typing import Any
 
 import click
-from tqdm import tqdm
 
+from motionveil.cli.bars import make_bar
 from motionveil.cli.groups import option_set
 from motionveil.cli.options import NAMES, Whole, extractor_of, feature_options
-from motionveil.cli.terminal import is_quiet, say, tell
+from motionveil.cli.terminal import say, tell
 from motionveil.selective.method import TemplateSaliency, selective_method
 
 from ..copies.measuring import dataset_statistics, overlaps, write_maps
@@ -63,7 +63,7 @@ def show_command(name: str, root: Path, annotations: Path | None, output: Path, 
     The page shows originals: protect it like the dataset.
     """
     dataset = get_dataset(name, root, annotations)
-    with tqdm(desc=name, unit=" clips", delay=2, disable=is_quiet() or None, dynamic_ncols=True, leave=False) as bar:
+    with make_bar(name, unit=" clips") as bar:
 
         def on_progress(done: int, total: int) -> None:
             bar.total = total
@@ -82,7 +82,7 @@ def statistics_command(name: str, root: Path, annotations: Path | None) -> int:
     Prints a value for the option `statistics` of fillers.
     """
     videos = [root / source for source in get_dataset(name, root, annotations).sources()]
-    found = dataset_statistics(tqdm(videos, desc=name, unit=" videos", delay=2, leave=False, disable=None))
+    found = dataset_statistics(make_bar(name, iterable=videos, unit=" videos"))
     say(f'statistics = "{found}"')
     return 0
 
@@ -103,7 +103,7 @@ def saliency_command(name: str, root: Path, annotations: Path | None, output: Pa
     region = selective_method(options["hide"], extractor_of(options)).region
     assert isinstance(region, TemplateSaliency)
     sources = get_dataset(name, root, annotations).sources()
-    for source in tqdm(sources, desc=name, unit=" videos", delay=2, leave=False, disable=is_quiet() or None):
+    for source in make_bar(name, iterable=sources, unit=" videos"):
         folder = output / (Path(source).parent if is_pattern(source) else Path(source).with_suffix(""))
         if not (folder / "settings.json").exists():
             write_maps(root / source, folder, region.templates, region.extractor)

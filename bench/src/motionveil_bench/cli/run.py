@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
-from tqdm import tqdm
 
 from motionveil import OptionError, Options, OutputError
+from motionveil.cli.bars import make_bar
 from motionveil.cli.groups import option_set
 from motionveil.cli.obfuscate import run_one
 from motionveil.cli.options import Number, Whole
@@ -127,7 +127,7 @@ def step_bar() -> Iterator[Callable[[Step], None]]:
 
     look = "{desc}: {n_fmt}/{total_fmt}{postfix}, {elapsed}<{remaining}"
     try:
-        with tqdm(disable=is_quiet() or None, dynamic_ncols=True, leave=False, bar_format=look) as bar:
+        with make_bar("", delay=0, bar_format=look) as bar:
             yield show
     except KeyboardInterrupt:
         say("motionveil: interrupted; run the same command again to resume", error=True)

@@ -149,14 +149,11 @@ def _converted(source: ModuleSource, inputs: Inputs) -> Any:
     shapes = tuple(shape for shape, _ in inputs)
     _log.info("%s: converting the network for this size, once", source.name)
     with _lock, warnings.catch_warnings():
-        # Tracing warns about every shape that becomes constant, which is intended.
-        warnings.simplefilter("ignore")
+        warnings.simplefilter("ignore")  # those of the export concern developers of the network only
         module = source.build(shapes)
         zeros = tuple(torch.zeros((1, *shape), dtype=getattr(torch, kind)) for shape, kind in inputs)
-        with torch.inference_mode():
-            # Without the default check, which runs the module repeatedly.
-            traced = torch.jit.trace(module, zeros, check_trace=False)
-            return openvino.convert_model(traced, example_input=zeros)
+        with torch.no_grad():
+            return openvino.convert_model(torch.export.export(module, zeros))
 
 
 def _group_by_rows(model: Any) -> None:
