@@ -15,6 +15,7 @@ from motionveil._core.types import UInt8Array
 Planes = tuple[npt.NDArray[Any], npt.NDArray[Any], npt.NDArray[Any]]
 WEIGHTS = {1: (0.2126, 0.0722), 5: (0.299, 0.114), 6: (0.299, 0.114), 9: (0.2627, 0.0593)}
 """Kr and Kb of FFmpeg's matrices."""
+AAC = {"aac_coder": "twoloop"}  # the default of FFmpeg 9.1 can hang
 
 
 def to_yuv(rgb: Sequence[float], matrix: int, *, full: bool = False, bits: int = 8) -> tuple[int, int, int]:
@@ -85,7 +86,7 @@ def make_film(
             setattr(context, name, value)
         if rotation is not None:
             stream.set_display_rotation(rotation[0], hflip=rotation[1])
-        audio = container.add_stream("aac", rate=16000) if sound else None
+        audio = container.add_stream("aac", 16000, AAC) if sound else None
         with ordinary_scheduling():  # SVT-AV1 would give the tests real-time priority
             for index, frame in enumerate(frames):
                 ready = frame if isinstance(frame, av.VideoFrame) else av.VideoFrame.from_ndarray(frame, format="rgb24")

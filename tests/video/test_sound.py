@@ -11,7 +11,7 @@ import pytest
 from motionveil._core.errors import OptionError, SourceWarning
 from motionveil.video import Encoding, VideoWriter, open_source
 
-from .films import make_film, numbered
+from .films import AAC, make_film, numbered
 
 KEEP = Encoding(audio="keep", metadata="keep", overwrite=True)
 
@@ -36,7 +36,7 @@ def with_sound(path: Path, codec: str, rate: int) -> Path:
         stream = container.add_stream("libx264", rate=25)
         stream.cctx.width = stream.cctx.height = 64
         stream.cctx.pix_fmt = "yuv420p"
-        audio = cast("av.AudioStream", container.add_stream(codec, rate=rate))
+        audio = cast("av.AudioStream", container.add_stream(codec, rate, AAC if codec == "aac" else None))
         audio.cctx.layout = "mono"
         for index, picture in enumerate(numbered(50, 64, 64)):
             frame = av.VideoFrame.from_ndarray(picture, format="rgb24")
@@ -130,6 +130,7 @@ def test_a_silent_source_may_be_asked_for_its_sound(tmp_path: Path) -> None:
     ("codec", "rate", "extension", "becomes"),
     [
         ("pcm_mulaw", 8000, ".mp4", "aac"),
+        ("pcm_mulaw", 16000, ".mp4", "aac"),
         ("pcm_s16le", 44100, ".webm", "opus"),
         ("aac", 16000, ".webm", "opus"),
     ],

@@ -620,6 +620,7 @@ def _time_base(frame_rate: Fraction, container: str) -> Fraction:
 
 
 _AUDIO_ENCODERS = {"mp4": "aac", "mov": "aac", "matroska": "libopus", "webm": "libopus", "avi": "ac3"}
+_AUDIO_OPTIONS = {"aac": {"aac_coder": "twoloop"}}  # the default of FFmpeg 9.1 can hang on mono at 16 kHz
 _BITEXACT = 1 << 23  # AV_CODEC_FLAG_BITEXACT
 
 
@@ -703,7 +704,7 @@ class _EncodedTrack:
     def __init__(self, output: av.container.OutputContainer, encoder: str, source: av.AudioStream) -> None:
         rates = av.Codec(encoder, "w").audio_rates
         rate = source.cctx.rate if not rates or source.cctx.rate in rates else 48_000
-        self._stream = cast("av.AudioStream", output.add_stream(encoder, rate=rate))
+        self._stream = cast("av.AudioStream", output.add_stream(encoder, rate, _AUDIO_OPTIONS.get(encoder)))
         self._stream.cctx.flags |= _BITEXACT
         # Downmix to stereo at most: encoders differ in the multichannel layouts that they accept.
         self._stream.cctx.layout = "mono" if source.cctx.channels == 1 else "stereo"
