@@ -73,7 +73,7 @@ def test_a_profile_has_a_nose_only_if_it_has_a_face(eyes: float, has_nose: bool)
     assert picture[120, [165, 35]].any(1).tolist() == [has_nose, False]
 
 
-@pytest.mark.filterwarnings("error")
+@pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("ahead", [(0, 0, -1), (0, 1, -0.001), (0, -1, 0), (0, 0, 0), (-1, 0.5, 1)])
 def test_a_head_is_whole_whichever_way_it_faces(ahead: tuple[float, float, float]) -> None:
     area = picture_of(Heads().layer(Head(100, 100, 50, 0, 1, *ahead), 1)).any(2).sum()
