@@ -15,7 +15,7 @@ from motionveil._core.types import UInt8Array
 Planes = tuple[npt.NDArray[Any], npt.NDArray[Any], npt.NDArray[Any]]
 WEIGHTS = {1: (0.2126, 0.0722), 5: (0.299, 0.114), 6: (0.299, 0.114), 9: (0.2627, 0.0593)}
 """Kr and Kb of FFmpeg's matrices."""
-AAC = {"aac_coder": "twoloop"}  # the default of FFmpeg 9.1 can hang
+AAC = {"aac_coder": "fast"}  # the other coders of FFmpeg 9.1 can hang
 
 
 def to_yuv(rgb: Sequence[float], matrix: int, *, full: bool = False, bits: int = 8) -> tuple[int, int, int]:

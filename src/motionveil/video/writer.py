@@ -620,7 +620,7 @@ def _time_base(frame_rate: Fraction, container: str) -> Fraction:
 
 
 _AUDIO_ENCODERS = {"mp4": "aac", "mov": "aac", "matroska": "libopus", "webm": "libopus", "avi": "ac3"}
-_AUDIO_OPTIONS = {"aac": {"aac_coder": "twoloop"}}  # the default of FFmpeg 9.1 can hang on mono at 16 kHz
+_AUDIO_OPTIONS = {"aac": {"aac_coder": "fast"}}  # in FFmpeg 9.1, both other coders can hang at low sample rates
 _BITEXACT = 1 << 23  # AV_CODEC_FLAG_BITEXACT
 
 
