@@ -221,6 +221,19 @@ def test_a_passing_car_is_not_covered() -> None:
     assert not any(each[:, 240:].any() for each in Run([(room(), []), stands(), *car]).covers)
 
 
+def test_nor_is_one_that_passes_in_front_of_a_sleeper() -> None:
+    car = [(room((LYING, BODY), ((left, 110, left + 200, 230), WOOD)), ()) for left in range(80, 280, 40)]
+    run = Run([(room(), []), stands(), *lies(8), *car, *lies(8)])
+    assert run.cover[slices(LYING)].all()
+    assert not any(each[110:170, 245:].any() for each in run.covers)
+
+
+def test_what_had_joints_once_but_never_convinced_is_not_covered_for_long() -> None:
+    bottle = replace(posed(STANDING), score=0.3)
+    image = room((STANDING, BODY))
+    assert not Run([(image, [bottle]), *[(image, [])] * 20]).cover.any()
+
+
 def test_nothing_is_carried_over_a_cut() -> None:
     assert not Run([(room(), []), stands(), *lies(12)], cut=10).cover.any()
 

@@ -34,6 +34,7 @@ _PATCHES, _CONTEXT = 256, 1.5  # of a look, and its side relative to the length 
 _TRACE = 0.2  # probability of a person, in the best of three turns, from which a cell is covered
 _REACH = 0.7  # within which foreground may be a head or a limb that it misses, relative to the root of their area
 _WAY = 1.0  # likewise, how far they may be from their place of rest while they move
+_LARGER = 2.0  # and how much larger their foreground may be than that place; more may be a passing car
 _PATIENCE = 30.0  # seconds at rest after which foreground without a trace of anybody becomes background
 Look = Callable[[UInt8Array, Box, int, int], Opinion]  # at a window of a frame, with so many patches, by quarter turns
 
@@ -110,8 +111,11 @@ def _under_way(step: _Step, near: Iterable[_Step]) -> Mask:
     found = np.zeros_like(step.places)
     if step.unjudged.any():
         resting = np.any([each.cells > 0 for each in near if each.shot == step.shot], 0)
+        pieces = imaging.components(step.places)
+        areas = np.bincount(pieces.ravel())[pieces]
         for shape in _pieces(resting, resting):
-            found |= imaging.distance_transform(~shape) <= _WAY * np.sqrt(shape.sum())
+            is_near = imaging.distance_transform(~shape) <= _WAY * np.sqrt(shape.sum())
+            found |= is_near & (areas <= _LARGER * shape.sum())
     return found & step.unjudged & (step.cells == 0)
 
 
