@@ -7,7 +7,6 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-import simplejpeg
 
 from .._core.errors import NoFramesError
 from .._core.spill import spill
@@ -17,7 +16,7 @@ from ..analysis.keyframes import Frame
 from .runner import Window
 
 _HELD = 64  # frames that are reversed at a time
-_QUALITY = 95  # of frames on the disk, as JPEG
+_JPEG = cv2.IMWRITE_JPEG_QUALITY, 95, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444
 _EARLY = 1e-4  # seconds by which a seek precedes its frame, so that rounding cannot skip it
 
 
@@ -49,11 +48,13 @@ def _reversed_on_disk(frames: Iterable[Frame | None]) -> Iterator[Frame | None]:
     with spill() as stack:
         for frame in frames:
             for pixels in (cv2.cvtColor(frame.picture, cv2.COLOR_YCrCb2RGB), frame.image) if frame else ():
-                stack.push(simplejpeg.encode_jpeg(np.ascontiguousarray(pixels), _QUALITY))
+                stack.push(cv2.imencode(".jpg", np.asarray(pixels), _JPEG)[1].tobytes())
             emptied.append(frame and replace(frame, image=nothing, picture=nothing))
         for frame in reversed(emptied):
             if frame is not None:
-                image, picture = (simplejpeg.decode_jpeg(stack.pop()) for _ in range(2))
+                image, picture = (
+                    cv2.imdecode(np.frombuffer(stack.pop(), np.uint8), cv2.IMREAD_COLOR) for _ in range(2)
+                )
                 frame = replace(frame, image=image, picture=cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
             yield frame
 
