@@ -19,6 +19,8 @@ import numpy as np
 import torch
 from torch.nn import functional
 
+from motionveil.networks.engine import read_checkpoint
+
 from .coco import load_coco
 from .crops import Mixture
 from .data import DOMAINS, DOUBTFUL, HEAD, MEMBERS, Photo, UInt8Array, is_person, load_photos
@@ -151,7 +153,7 @@ def train(options: argparse.Namespace) -> None:
     channels_last: Any = {"memory_format": torch.channels_last}
     networks = Trained(frozen=2 if options.anew else 5)
     if options.anew:
-        networks.encoder.load_pretrained(torch.load(options.trunk or pretrained(), weights_only=True))
+        networks.encoder.load_pretrained(read_checkpoint(options.trunk or pretrained()))
     else:
         networks.load_embedded()
         torch.save(

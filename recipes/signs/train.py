@@ -14,7 +14,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
-from motionveil.networks.engine import FileSource, load_network
+from motionveil.networks.engine import FileSource, load_network, read_checkpoint
 
 from ..encoder.data import IGNORE
 from ..encoder.train import pretrained
@@ -49,7 +49,7 @@ def train(options: argparse.Namespace) -> None:
     torch.manual_seed(options.seed)
     options.out.mkdir(parents=True, exist_ok=True)
     network: Any = SignNetwork()
-    network.load_pretrained(torch.load(pretrained(), weights_only=True))
+    network.load_pretrained(read_checkpoint(pretrained()))
     network = network.to(memory_format=torch.channels_last)
     mean: Any = SignNetwork()
     mean.load_state_dict(network.state_dict())

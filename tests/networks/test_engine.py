@@ -240,11 +240,27 @@ class Trap:
         return Path.touch, (self.path,)
 
 
-def test_checkpoints_are_not_run(tmp_path: Path) -> None:
-    torch.save({"weight": torch.zeros(3), "trap": Trap(tmp_path / "sprung")}, tmp_path / "trap.pth")
+@pytest.mark.parametrize("is_zipped", [True, False])
+def test_checkpoints_are_not_run(tmp_path: Path, is_zipped: bool) -> None:
+    state = {"weight": torch.zeros(3), "trap": Trap(tmp_path / "sprung")}
+    torch.save(state, tmp_path / "trap.pth", _use_new_zipfile_serialization=is_zipped)
     with pytest.raises(WeightsError, match="contains more than weights"):
         read_checkpoint(tmp_path / "trap.pth")
     assert not (tmp_path / "sprung").exists()
+
+
+def test_checkpoints_from_before_pytorch_1_6_are_read(tmp_path: Path) -> None:
+    whole, path = torch.arange(24.0).reshape(4, 6), tmp_path / "old.pth"
+    state = torch.nn.BatchNorm1d(2).state_dict() | {"view": whole[1:, ::2].T, "whole": torch.nn.Parameter(whole)}
+    state |= {"half": whole.half(), "empty": torch.zeros(0)}
+    torch.save({"model_state": state, "epoch": 3}, path, _use_new_zipfile_serialization=False)
+    torch.testing.assert_close(read_checkpoint(path), dict(state), rtol=0, atol=0)
+    data = path.read_bytes()
+    too_long = data.replace(b"K\x04K\x06\x86", b"K\x05K\x06\x86")
+    for broken in (too_long, *(data[:length] for length in (15, 200, len(data) - 1))):
+        path.write_bytes(broken)
+        with pytest.raises(WeightsError, match="is damaged"):
+            read_checkpoint(path)
 
 
 def test_damaged_files_are_one_sentence(tmp_path: Path, random_vit_file: Path) -> None:

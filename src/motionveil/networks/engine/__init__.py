@@ -14,6 +14,7 @@ import platformdirs
 
 from ..._core.errors import DependencyError, OptionError, WeightsError
 from ..._core.types import Float32Array
+from .legacy import MAGIC, read_legacy
 
 Shapes = tuple[tuple[int, ...], ...]  # input shapes, without the batch axis
 
@@ -198,8 +199,9 @@ def _read(path: Path) -> Any:
         raise WeightsError(f"{path} does not exist; check the path")
     try:
         with path.open("rb") as file:
-            is_safetensors = file.read(9)[8:] == b"{"
-        if is_safetensors:
+            if (head := file.read(len(MAGIC))) == MAGIC:
+                return read_legacy(file, require_torch())
+        if head[8:9] == b"{":
             return import_module("safetensors.torch").load_file(str(path))
         return require_torch().load(path, map_location="cpu", weights_only=True)
     except Exception as error:  # readers raise arbitrary errors on damaged files
