@@ -257,7 +257,8 @@ def test_checkpoints_from_before_pytorch_1_6_are_read(tmp_path: Path) -> None:
     torch.testing.assert_close(read_checkpoint(path), dict(state), rtol=0, atol=0)
     data = path.read_bytes()
     too_long = data.replace(b"K\x04K\x06\x86", b"K\x05K\x06\x86")
-    for broken in (too_long, *(data[:length] for length in (15, 200, len(data) - 1))):
+    torch.save({"empty": torch.zeros(0)}, path, _use_new_zipfile_serialization=False)
+    for broken in (too_long, data[:15], data[:200], data[:-1], path.read_bytes()[:-1]):
         path.write_bytes(broken)
         with pytest.raises(WeightsError, match="is damaged"):
             read_checkpoint(path)

@@ -5,6 +5,7 @@ then each storage: the number of its elements in 8 bytes, and these.
 """
 
 import pickle
+import struct
 from collections import OrderedDict
 from io import BufferedReader
 from types import ModuleType
@@ -67,7 +68,7 @@ def read_legacy(file: BufferedReader, torch: ModuleType) -> Any:
     _, _, content, keys = (_Unpickler(file, types).load() for _ in range(4))
     for key in keys:
         dtype = getattr(torch, types[key])
-        size = int.from_bytes(file.read(8), "little") * dtype.itemsize
+        size = struct.unpack("<Q", file.read(8))[0] * dtype.itemsize
         if size > end - file.tell():
             raise EOFError
         storages[key] = torch.empty(size, dtype=torch.uint8).view(dtype)
