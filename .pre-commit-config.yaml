@@ -8,13 +8,13 @@ repos:
         entry: ruff check --fix --force-exclude
         language: python
         types_or: [python, pyi]
-        additional_dependencies: [ruff==0.17.8]
+        additional_dependencies: [ruff==0.17.9]
       - id: ruff-format
         name: ruff format
         entry: ruff format --force-exclude
         language: python
         types_or: [python, pyi]
-        additional_dependencies: [ruff==0.17.8]
+        additional_dependencies: [ruff==0.17.9]
   - repo: https://github.com/pre-commit/pre-commit-hooks
     rev: v5.0.0
     hooks:
