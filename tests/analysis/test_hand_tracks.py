@@ -10,7 +10,7 @@ from motionveil.analysis.hand_tracks import with_tracked_hands
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import scene_frames
-from motionveil.scene.keypoints import BODY, HANDS, size_of_hand
+from motionveil.scene.keypoints import BODY, HANDS
 from motionveil.scene.scene import Detection, Keyframe
 
 from .test_smoothing import LEG, TORSO, keyframes_of, person
@@ -101,25 +101,3 @@ def test_a_neighbour_does_not_get_the_hand_of_somebody_with_joints() -> None:
     pair = replace(person(group=BODY), number=1), with_hand(None, track=2)
     keyframes = with_tracked_hands([replace(each, detections=pair) for each in found], found, Tuning())
     assert not any(map(columns, keyframes))
-
-
-def with_palm(length: float) -> Detection:
-    """A lone hand that points down from row 50, in column 102, which is beside its silhouette."""
-    found = person(TORSO, HANDS[0], length)
-    keypoints = np.array(found.keypoints)
-    keypoints[HANDS[0], 0] = 102
-    return replace(found, keypoints=keypoints, number=1, is_hand=True)
-
-
-@pytest.mark.parametrize("parts", [["hand"], BODY_PARTS])
-def test_a_fingertip_that_is_taken_for_a_hand_is_only_covered(parts: list[str]) -> None:
-    keyframes = [*smoothed(keyframes_of([with_palm(6 if n < 3 else 24) for n in range(20)]), Tuning())]
-    assert all(size_of_hand(hand) > 20 for each in keyframes for hand in each.detections[0].hands)
-    assert columns(keyframes[10]) == [102]
-    assert cover_of(next(scene_frames(keyframes)), parts)[53, 102]
-
-
-def test_a_hand_that_recedes_keeps_its_fingers() -> None:
-    lengths = np.geomspace(30, 6, 20)
-    keyframes = smoothed(keyframes_of([*map(with_palm, lengths)]), Tuning())
-    assert [size_of_hand(each.detections[0].hands[0]) for each in keyframes] == pytest.approx(lengths, rel=0.2)

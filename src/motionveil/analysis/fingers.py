@@ -22,7 +22,7 @@ from ..scene.keypoints import (
     unit,
 )
 from ..scene.scene import Detection, Keyframe
-from .plausibility import corrected, with_covered
+from .plausibility import corrected
 from .sightings import Sighted
 
 _SECONDS = 0.25  # in which a sighting loses a factor of e
@@ -33,23 +33,6 @@ _FAR = 0.2  # longest upper arm of theirs, relative to the short side of the fra
 _FLAT, _FOLDED = 0.6, -0.5  # upper arms from which a forearm shows its direction; least cosine of its hand with that
 _MOVED = 0.2  # palms from which a finger has left its cover
 _STRAY = 0.35, 0.65  # upper arms from which a hand is not drawn: if nearer to the elbow, and in any case
-_TINY = 0.4  # size of a palm, relative to their usual one, below which it is not that person's
-
-
-def without_tiny_hands(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Hands do not shrink for a moment. The hand network takes a fingertip for a whole hand; that stays covered."""
-
-    def checked(person: Detection) -> Detection:
-        track = (each for other in near for each in other.detections if each.track == person.track)
-        usual = np.median([size_of_hand(hand) for each in track for hand in each.hands])
-        kept, tiny = np.array(person.keypoints), np.zeros_like(person.keypoints)
-        for group in (each for each in HANDS if size_of_hand(kept[each]) < _TINY * usual):
-            tiny[group], kept[group] = kept[group], 0
-        if not tiny.any():
-            return person
-        return replace(with_covered(person, tiny, None, keyframe.grid), keypoints=kept if kept.any() else None)
-
-    return replace(keyframe, detections=tuple(checked(each) if each.hands else each for each in keyframe.detections))
 
 
 def without_stray_hands(keyframe: Keyframe) -> Keyframe:

@@ -32,13 +32,7 @@ from .doubles import without_double_hands
 from .embraces import with_wrapped_arms, without_borrowed_arms
 from .enclosure import without_enclosed
 from .exits import with_exits
-from .fingers import (
-    with_found_hands,
-    with_lasting_fingers,
-    without_stray_hands,
-    without_tiny_hands,
-    without_unfitting_hands,
-)
+from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .hand_tracks import with_tracked_hands
 from .limbs import with_checked_limbs, with_limbs_in_group
@@ -62,7 +56,6 @@ _SHRUNK = 1.5  # factor by which the area of somebody must be larger before and 
 _JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, from which it is vague, and wholly so
 _VAGUE_SECONDS = 1.05  # before and after, over which that mean is taken
 _LOST_SECONDS = 1.25  # before and after, within which a piece must have been part of somebody
-_HAND_SECONDS = 2.0  # before and after, over which the usual size of their hands is taken
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
 _BARE = 0.8  # vagueness of a steady shape without any landmarks, below those scores
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
@@ -91,7 +84,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     if is_live:  # the other steps would take ten more seconds
         windows = with_context(turned(plausible(keyframes), tuning, is_live=True), seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
-    originals, keyframes = fork(starmap(without_tiny_hands, with_context(keyframes, _HAND_SECONDS)))
+    originals, keyframes = fork(keyframes)
     views, keyframes = fork(keyframes)
     keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
