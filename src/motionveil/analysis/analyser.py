@@ -37,6 +37,7 @@ from .keyframes import (
     stills_of,
     stretches_of,
     swings,
+    tumbles,
     unexplained,
 )
 from .landmarks import Finder, with_colours, with_landmarks
@@ -236,16 +237,17 @@ class Analyser:
 
         # A millisecond allows for rounded times.
         seconds, index = last.frame.time - first.frame.time - 1e-3, len(frames) // 2
-        is_long = len(frames) > self.every
+        is_long, grid = len(frames) > self.every, first.frame.grid
         is_fast = (each(first.detections, last.detections) for each in (gestures, swings))
         is_long |= 2 * seconds > self.tuning.keyframe_seconds and any(is_fast)
+        is_long |= 3 * seconds > self.tuning.keyframe_seconds and tumbles(first.detections, last.detections, grid)
         moves = (imaging.differs(each.picture, first.frame.picture, self.tuning.changed_level).any() for each in frames)
         is_long = is_long or (seconds > self.tuning.keyframe_seconds and any(moves))
         if not is_long and not any(check(each).is_gone for each in range(len(both))):
             order = sorted(range(1, len(frames)), key=lambda index: -np.count_nonzero(check(index).new))
             if not (index := next((each for each in order if self._may_show_more(both[each], check(each).new)), 0)):
                 return []
-        change, opinion, grid = check(index), None, first.frame.grid
+        change, opinion = check(index), None
         if first.opinion and last.opinion:
             sides = (first.opinion, to_first[index]), (last.opinion, to_last[index])
             opinion = Opinion.between(sides, change.other, change.new)

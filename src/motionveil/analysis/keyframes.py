@@ -20,11 +20,15 @@ from ..scene.scene import PERSON, Box, Detection, grid_of, slices
 from .bodies import TRUNK
 from .exposure import Exposure, well_exposed
 from .fences import FenceFinder, without_fence
+from .landmarks import shows_legs
+from .poses.rotation import is_cut
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
 _FADE = 5  # frames over which a slow dissolve is measured, in each direction
 _SWING, _REACH = 1.0, 14  # upper arms by which a limb that swings moves, and their least length in cells
+_TUMBLE = 0.3  # change of `_Shape.elongation`: a turn by ten degrees, but more than a stride
+_BODY, _GROWTH = 250, 1.7  # least cells of a body that shows it, and the factor by which they may grow
 _HIGH_RATE = 75  # frames per second
 _MAX_STRETCH = 32  # frames, which bounds the memory at any frame rate
 
@@ -241,6 +245,41 @@ def swings(first: Sequence[Detection], last: Sequence[Detection]) -> bool:
             if (ways[ends[..., 2].min(0) >= VISIBLE] > _SWING * reach).any():
                 return True
     return False
+
+
+def tumbles(first: Sequence[Detection], last: Sequence[Detection], grid: tuple[int, int]) -> bool:
+    """Whether a whole body turns or folds between two keyframes. Outlines decide, as its joints are often wrong then.
+
+    The pose network follows somebody upside down only if it has seen them turn over in small steps.
+    """
+    before, after = ([_Shape.of(each) for each in found if _is_whole(each, grid)] for found in (first, last))
+    for own in before if after else ():
+        other = min(after, key=lambda each: abs(each.centre - own.centre))
+        small, large = sorted((own.area, other.area))
+        is_same = large < _GROWTH * small and abs(other.centre - own.centre) ** 2 < large
+        if is_same and abs(other.elongation - own.elongation) > _TUMBLE:
+            return True
+    return False
+
+
+class _Shape(NamedTuple):
+    """A silhouette, in cells. elongation: from 0 if it is round to 1 for a line, at twice the angle of its axis."""
+
+    area: float
+    centre: complex
+    elongation: complex
+
+    @classmethod
+    def of(cls, person: Detection) -> _Shape:
+        cells = np.argwhere(person.silhouette) @ (1j, 1) + complex(person.left, person.top)
+        offsets = cells - cells.mean()
+        return cls(len(cells), complex(cells.mean()), complex((offsets**2).sum() / (abs(offsets) ** 2).sum()))
+
+
+def _is_whole(person: Detection, grid: tuple[int, int]) -> bool:
+    """Whether a silhouette shows the shape of a body. One that the frame cuts off changes as it enters."""
+    is_large = person.label == PERSON and np.count_nonzero(person.silhouette) >= _BODY
+    return is_large and shows_legs(person) and not is_cut(person, grid)
 
 
 def _free_bodies(found: Sequence[Detection]) -> Iterator[Float32Array]:
