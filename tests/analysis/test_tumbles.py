@@ -41,11 +41,15 @@ def test_a_turn_counts_at_any_angle_unless_it_is_slow(start: int) -> None:
 
 @pytest.mark.parametrize(
     "later",
-    [[], [gymnast(scale=1.2)], [gymnast(90, scale=0.6)], [gymnast(90, 0.8, 90)], [gymnast(90, x=40), gymnast()]],
-    ids=["gone", "nearer", "somebody smaller", "somebody far away", "somebody beside them"],
+    [[], [gymnast(scale=1.2)], [gymnast(90, scale=0.6)], [gymnast(25), gymnast(25, x=50)]],
+    ids=["gone", "nearer", "somebody smaller", "beside a partner"],
 )
 def test_other_changes_of_an_outline_are_no_tumble(later: list[Detection]) -> None:
     assert not tumbles([gymnast()], later, GRID)
+
+
+def test_somebody_who_lies_far_away_is_somebody_else() -> None:
+    assert not tumbles([gymnast(0, 0.5, -90)], [gymnast(90, 0.5, 90)], GRID)
 
 
 def test_an_outline_that_the_frame_cuts_off_tells_nothing() -> None:

@@ -29,6 +29,7 @@ _FADE = 5  # frames over which a slow dissolve is measured, in each direction
 _SWING, _REACH = 1.0, 14  # upper arms by which a limb that swings moves, and their least length in cells
 _TUMBLE = 0.3  # change of `_Shape.elongation`: a turn by ten degrees, but more than a stride
 _BODY, _GROWTH = 250, 1.7  # least cells of a body that shows it, and the factor by which they may grow
+_BESIDE = 0.3  # largest area of other people in its box, relative to its own
 _HIGH_RATE = 75  # frames per second
 _MAX_STRETCH = 32  # frames, which bounds the memory at any frame rate
 
@@ -252,7 +253,7 @@ def tumbles(first: Sequence[Detection], last: Sequence[Detection], grid: tuple[i
 
     The pose network follows somebody upside down only if it has seen them turn over in small steps.
     """
-    before, after = ([_Shape.of(each) for each in found if _is_whole(each, grid)] for found in (first, last))
+    before, after = ([*_free_shapes(each, grid)] for each in (first, last))
     for own in before if after else ():
         other = min(after, key=lambda each: abs(each.centre - own.centre))
         small, large = sorted((own.area, other.area))
@@ -276,10 +277,14 @@ class _Shape(NamedTuple):
         return cls(len(cells), complex(cells.mean()), complex((offsets**2).sum() / (abs(offsets) ** 2).sum()))
 
 
-def _is_whole(person: Detection, grid: tuple[int, int]) -> bool:
-    """Whether a silhouette shows the shape of a body. One that the frame cuts off changes as it enters."""
-    is_large = person.label == PERSON and np.count_nonzero(person.silhouette) >= _BODY
-    return is_large and shows_legs(person) and not is_cut(person, grid)
+def _free_shapes(found: Sequence[Detection], grid: tuple[int, int]) -> Iterator[_Shape]:
+    """Yield those of whole bodies. At the edge of the frame or beside others, outlines jump without any motion."""
+    people = [each for each in found if each.label == PERSON]
+    for person in people:
+        if (area := np.count_nonzero(person.silhouette)) >= _BODY and shows_legs(person) and not is_cut(person, grid):
+            beside = sum(each.silhouette_in(person.box).sum() for each in people if each is not person)
+            if beside < _BESIDE * area:
+                yield _Shape.of(person)
 
 
 def _free_bodies(found: Sequence[Detection]) -> Iterator[Float32Array]:
