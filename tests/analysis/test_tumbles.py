@@ -52,8 +52,9 @@ def test_somebody_who_lies_far_away_is_somebody_else() -> None:
     assert not tumbles([gymnast(0, 0.5, -90)], [gymnast(90, 0.5, 90)], GRID)
 
 
-def test_an_outline_that_the_frame_cuts_off_tells_nothing() -> None:
-    assert not tumbles([gymnast(70, x=130)], [gymnast(100, x=130)], GRID)
+@pytest.mark.parametrize("x", [60, 130], ids=["by a foot", "by both legs"])
+def test_an_outline_that_the_frame_cuts_off_tells_nothing(x: int) -> None:
+    assert not tumbles([gymnast(70, x=x)], [gymnast(100, x=x)], GRID)
 
 
 def test_a_cartwheel_gets_more_keyframes_than_a_walk() -> None:

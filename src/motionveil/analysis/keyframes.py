@@ -21,7 +21,7 @@ from .bodies import TRUNK
 from .exposure import Exposure, well_exposed
 from .fences import FenceFinder, without_fence
 from .landmarks import shows_legs
-from .poses.rotation import is_cut
+from .people import is_cut_off
 from .tuning import Tuning
 
 _FLOW_CELL = 5  # side of a cell of the flow, in cells of the grid
@@ -280,8 +280,8 @@ class _Shape(NamedTuple):
 def _free_shapes(found: Sequence[Detection], grid: tuple[int, int]) -> Iterator[_Shape]:
     """Yield those of whole bodies. At the edge of the frame or beside others, outlines jump without any motion."""
     people = [each for each in found if each.label == PERSON]
-    for person in people:
-        if (area := np.count_nonzero(person.silhouette)) >= _BODY and shows_legs(person) and not is_cut(person, grid):
+    for person in (each for each in people if not is_cut_off(each, grid)):
+        if (area := np.count_nonzero(person.silhouette)) >= _BODY and shows_legs(person):
             beside = sum(each.silhouette_in(person.box).sum() for each in people if each is not person)
             if beside < _BESIDE * area:
                 yield _Shape.of(person)
