@@ -6,6 +6,7 @@ DIR/coco holds ``images``, ``person_keypoints_val2017.json`` and ``instances_val
 import json
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -13,14 +14,16 @@ from typing import Any, NamedTuple
 import cv2
 import numpy as np
 
-from ..encoder.coco import VALIDATION, Annotation, annotations_by_photo
-from ..encoder.data import IGNORE, UInt8Array, by_checksum, read_image, read_labels
-from ..encoder.silhouettes import drawn, load_segmenter, logits_in
+from ..encoder.coco import VALIDATION, Annotation, annotations_by_photo, part_labels
+from ..encoder.data import DOUBTFUL, IGNORE, Photo, UInt8Array, by_checksum, make_photo, read_image, read_labels
+from ..encoder.silhouettes import drawn, load_segmenter
+from .owners import ANYBODY, logits_in
 
 FIRST_THING = 100
 # The categories of umbrellas, sports gear, tableware, food, gadgets, books and toys. Bags, ties and gloves are worn.
 _PORTABLE = {28, *range(34, 40), *range(41, 62), *range(73, 78), 84, *range(86, 91)}
 _MOST, _TALL, _LONG = 6, 90, 20  # people and things that are outlined in a photograph, and their least lengths
+_CROWD = 13  # people in a photograph after whom annotators stopped
 _ROOM = 24  # pixels around them that SAM sees
 
 
@@ -44,6 +47,32 @@ def annotated_photos(root: Path, split: str, folder: Path) -> Iterator[Annotated
             if not path.exists():
                 cv2.imwrite(str(path), outlined(image, people[name], things[name], segmenter))
             yield Annotated(name, image, people[name], read_labels(path))
+
+
+def as_photo(annotated: Annotated) -> Photo:
+    """A photograph with parts and owners. Things are background; that of a crowd is ignored, as it may show more."""
+    name, image, people, who = annotated
+    labels = part_labels(who, people)
+    labels[labels == DOUBTFUL] = IGNORE if len(people) >= _CROWD else 0
+    labels[who == IGNORE] = IGNORE
+    failed = {number: each for number, each in enumerate(people, 1) if _has_failed(each, who == number)}
+    for each in failed.values():
+        labels[each.window][labels[each.window] == 0] = IGNORE
+    labels[(who >= FIRST_THING) & (who != IGNORE)] = 0
+    owners = np.where(labels == IGNORE, labels, who * (who < FIRST_THING))
+    owners[np.isin(who, [*failed])] = ANYBODY
+    boxes = np.array([[not each.is_crowd, *each.box] for each in people], np.float32)
+    return replace(make_photo(f"coco/{name}", "coco", image, labels), persons=boxes, who=owners)
+
+
+def _has_failed(person: Annotation, mask: np.ndarray) -> bool:
+    """Whether the mask (H, W) that SAM has made of somebody is speckled, or misses their visible joints."""
+    if person.polygons or not mask.any():
+        return False
+    pixels = mask.view(np.uint8)
+    x, y = person.joints[person.joints[:, 2] == 2, :2].clip(0, np.subtract(mask.shape[::-1], 1)).astype(int).T
+    found = cv2.dilate(pixels, np.ones((7, 7), np.uint8))[y, x].sum()
+    return bool(found < 0.85 * len(x) or (pixels != cv2.medianBlur(pixels, 7)).sum() > 2.5 * np.sqrt(mask.sum()))
 
 
 def things_by_photo(folder: Path) -> defaultdict[str, list[Annotation]]:

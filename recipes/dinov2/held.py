@@ -14,10 +14,12 @@ from motionveil.networks.dinov2 import FINE_CELLS, PATCH
 from motionveil.networks.landmarks import Square
 
 from ..encoder.data import HEAD, IGNORE, MEMBERS, Photo, UInt8Array, is_person
-from ..encoder.silhouettes import load_segmenter, logits_in
+from ..encoder.silhouettes import load_segmenter
 from .clutter import blend, cut_outs, placed
 from .coco import FIRST_THING, Annotated
-from .views import View, close_up, coarse, compressed, streaked
+from .contours import compressed
+from .owners import close_up, logits_in
+from .views import View, coarse, streaked
 
 BODY, FACE, HAND, THING = 1, 2, 3, 4  # the labels of these views, besides 0 and `IGNORE`
 _CONTEXTS = {9: (1.2, 3.5), 13: (2.5, 9.0)}  # by the patches along a view: its side, relative to a thing in it
@@ -67,7 +69,7 @@ def held_views(
             (FINE_CELLS * patches, FINE_CELLS * patches),
         )
         labels = cv2.resize(labels, cells, interpolation=cv2.INTER_NEAREST_EXACT)
-        yield View(image, np.dstack([imaging.resize_image(image, cells), labels]))
+        yield View(image, np.dstack([imaging.resize_image(image, cells), labels]), 0.0)
 
 
 def _of_things(photo: Annotated) -> Iterator[Square]:

@@ -48,8 +48,8 @@ class TrunkWriter(GraphWriter):
         affine = [self.constant(self.state[f"{name}.{part}"]) for part in ("weight", "bias")]
         return self.node("LayerNormalization", [x, *affine], epsilon=1e-6)
 
-    def embedded(self, *offsets: str) -> tuple[str, str]:
-        """The tokens of the input, and the shape of their grid without the class token. offsets: added to them."""
+    def embedded(self) -> tuple[str, str]:
+        """The tokens of the input, and the shape of their grid without the class token."""
         x = self.node("Sub", [self.node("Cast", ["images"], to=TensorProto.FLOAT), self.constant(255 * _MEAN)])
         x = self.node("Transpose", [self.node("Div", [x, self.constant(255 * _STD)])], perm=[0, 3, 1, 2])
         name = "embeddings.patch_embeddings.projection"
@@ -58,14 +58,10 @@ class TrunkWriter(GraphWriter):
         first, others = np.split(self.state["embeddings.position_embeddings"], [1], 1)
         square = self.constant(others.reshape(1, POSITIONS, POSITIONS, CHANNELS).transpose(0, 3, 1, 2), half=True)
         positions = self.node("Resize", [square, "", "", self.node("Shape", [x])], mode="cubic")
-        grid = self.node("Transpose", [self.node("Sum", [x, positions, *offsets])], perm=[0, 2, 3, 1])
+        grid = self.node("Transpose", [self.node("Add", [x, positions])], perm=[0, 2, 3, 1])
         patches = self.node("Reshape", [grid, self.integers(1, -1, CHANNELS)])
         start = self.constant(self.state["embeddings.cls_token"] + first)
         return self.node("Concat", [start, patches], axis=1), self.node("Shape", [grid])
-
-    def patches(self, tokens: str, shape: str) -> str:
-        """Tokens without the class token, on their grid."""
-        return self.node("Reshape", [self.node("Slice", [tokens, *map(self.integers, (1, 2**31 - 1, 1))]), shape])
 
     def transformed(self, x: str, name: str) -> str:
         """One block. LayerScale and the scale of the attention are folded into the weights."""
@@ -87,11 +83,6 @@ class TrunkWriter(GraphWriter):
         return self.node("Add", [x, self.linear(hidden, f"{name}.mlp.fc2", gains[1])])
 
 
-def normalised(writer: GraphWriter, x: str, channels: int) -> str:
-    """Layer normalisation without weights."""
-    return writer.node("LayerNormalization", [x, writer.constant(np.ones(channels, np.float32))])
-
-
 def trunk_graph(state: State) -> onnx.ModelProto:
     """The network with these weights."""
     writer = TrunkWriter(state)
@@ -99,7 +90,8 @@ def trunk_graph(state: State) -> onnx.ModelProto:
     names = [f"tokens_{block}" for block in range(BLOCKS)]
     for block, name in enumerate(names):
         tokens = writer.transformed(tokens, f"encoder.layer.{block}")
-        writer.nodes.append(helper.make_node("Identity", [writer.patches(tokens, shape)], [name]))
+        patches = writer.node("Slice", [tokens, writer.integers(1), writer.integers(2**31 - 1), writer.integers(1)])
+        writer.nodes.append(helper.make_node("Reshape", [patches, shape], [name]))
     images = helper.make_tensor_value_info("images", TensorProto.UINT8, [1, "height", "width", 3])
     outputs = [helper.make_tensor_value_info(name, TensorProto.FLOAT, [1, "h", "w", CHANNELS]) for name in names]
     graph = helper.make_graph(writer.nodes, "dinov2_small", [images], outputs, writer.constants)

@@ -1,47 +1,97 @@
-"""Training views of photographs: close-ups that are turned by any angle, grey, dark and blurred."""
+"""Training views of photographs: turned by any angle, close-ups, people laid onto furniture, grey, dark and blurred."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from motionveil import imaging
 from motionveil.networks.dinov2 import PATCH
 
-from ..encoder.data import CLASSES, IGNORE, Photo
+from ..encoder.data import IGNORE, SURE, Photo, is_person
 
-Sizes = tuple[float, float]  # the range of the root of the area of somebody, in patches
-_USUAL, _ARMS = (3.5, 16.0), (CLASSES.index("hand"), CLASSES.index("arm"))
+CELLS = 4  # per side of a patch
+_GRIDS = ((12, 20), (14, 18), (16, 16), (18, 14))  # rows and columns of patches
+_CLOSE = 9  # patches per side of a close look
+_HAND = 6
 
 
 class View(NamedTuple):
-    """image: (H, W, 3) uint8 RGB. labels: on a coarser grid, see `held_views`."""
+    """image: (H, W, 3) uint8 RGB. labels: like it, see `data.MEMBERS`. angle: of people, clockwise, in radians."""
 
     image: np.ndarray
     labels: np.ndarray
+    angle: float
 
 
-def close_up(
-    photo: Photo, size: tuple[int, int], random: np.random.Generator, sizes: Sizes = _USUAL, *, is_pasted: bool = False
-) -> tuple[np.ndarray, np.ndarray, int]:
-    """A window of (width, height) that shows somebody or their arm: its pixels, its owners, and who that is."""
-    who = photo.labels if photo.who is None else photo.who
-    known, extent = (who > 0) & (who != IGNORE), np.array(who.shape[::-1])
-    arms = known & np.isin(photo.labels, _ARMS)
-    places = np.argwhere(arms if arms.any() and random.random() < 0.4 else known | ~known.any())
-    row, column = places[random.integers(len(places))]
-    least, length = (size / extent).max(), np.sqrt((who == who[row, column]).sum())
-    scale = np.clip(PATCH * np.exp(random.uniform(*np.log(sizes))) / length, least, max(least, 3))
-    half = np.divide(size, 2 * scale)
-    centre = np.array([column, row]) + half * random.uniform(-0.8, 0.8, 2)
-    centre = centre if is_pasted and photo.domain == "street" else centre.clip(half, extent - half)
-    angle = random.choice([0, random.normal(0, 20), random.uniform(0, 360)], p=[0.55, 0.3, 0.15])
-    matrix = cv2.getRotationMatrix2D(centre.tolist(), angle, float(scale))
-    matrix[:, 2] += np.divide(size, 2) - centre
-    source, flip = cv2.GaussianBlur(photo.images[0], (0, 0), max(0.3, 0.3 / scale)), random.choice([-1, 1])
-    image = cv2.warpAffine(source, matrix, size, borderValue=source.mean((0, 1)).tolist())
-    labels = cv2.warpAffine(who, matrix, size, flags=cv2.INTER_NEAREST, borderValue=IGNORE)
-    return image[:, ::flip].copy(), labels[:, ::flip].copy(), int(who[row, column]) if known.any() else -1
+def random_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
+    """A view of a photograph, with one label per cell. empty: photographs without people, as backgrounds."""
+    image, labels, angle = sharp_view(photo, empty, random, 0.3)
+    return View(degraded(image, random), on_cells(labels), angle)
+
+
+def sharp_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator, turned: float) -> View:
+    """The same in full quality, with a label per pixel. turned: the probability of a right angle, and of any angle."""
+    rows, columns = _GRIDS[random.integers(len(_GRIDS))]
+    size, angles = (columns * PATCH, rows * PATCH), [0, random.integers(1, 4) * np.pi / 2, random.uniform(0, 2 * np.pi)]
+    angle = random.choice(angles, p=[1 - 2 * turned, turned, turned])
+    # Only these photographs have exact outlines. In an upright room, the angle must be read from the person.
+    is_pasted = photo.domain in ("street", "indoor") and random.random() < 0.4
+    if is_pasted:
+        angle = random.uniform(0, 2 * np.pi)
+    image, labels = _cropped(photo, size, angle, random, is_pasted=is_pasted)
+    if is_pasted:
+        room, _ = _cropped(empty[int(random.integers(len(empty)))], size, 0.0, random)
+        alpha = cv2.blur(is_person(labels).astype(np.float32), (2, 2))[..., None]
+        image = (room + alpha * (image.astype(np.float32) - room)).astype(np.uint8)
+        labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
+    return View(image, labels, float(angle))
+
+
+def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
+    """Somebody who tumbles through a room: small, blurred by motion, and in its light. Arguments as `random_view`."""
+    rows, columns = _GRIDS[random.integers(len(_GRIDS))]
+    size, angle = (
+        (columns * PATCH, rows * PATCH),
+        random.choice(np.array([0, random.uniform(0, 2 * np.pi)]), p=[0.3, 0.7]),
+    )
+    rooms = [each for each in empty if each.name.startswith("nyu")] if random.random() < 0.7 else empty
+    room, _ = _cropped(rooms[int(random.integers(len(rooms)))], size, 0.0, random)
+    image, labels = _cropped(photo, size, angle, random, is_pasted=True)
+    scale = random.uniform(0.55, 1)
+    matrix = np.column_stack([np.diag(scale * random.uniform(0.75, 1, 2)), (1 - scale) * random.random(2) * size])
+    image, labels = cv2.warpAffine(image, matrix, size), cv2.warpAffine(labels, matrix, size, flags=cv2.INTER_NEAREST)
+    labels = labels.astype(np.uint8)
+    alpha = is_person(labels).astype(np.float32)[..., None]
+    light = random.uniform(0, 0.5)
+    figure = (1 - light) * image * random.uniform(0.5, 1) + light * (room * alpha).sum((0, 1)) / (alpha.sum() + 1)
+    step = random.integers(-6, 7, 2) * (random.random() < 0.7)
+    layer = streaked(np.dstack([figure * alpha, alpha]).astype(np.float32), step)
+    image = coarse((room * (1 - layer[..., 3:]) + layer[..., :3]).clip(0, 255).astype(np.uint8), random.uniform(1, 2.5))
+    labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
+    return View(degraded(image, random), on_cells(labels), float(angle))
+
+
+def close_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator) -> View:
+    """A close look at somebody far away, or at a thing: few patches, and fewer pixels. Arguments as `random_view`."""
+    boxes, size = photo.persons[photo.persons[:, 0] >= SURE, 1:], np.array(photo.labels.shape[::-1])
+    if len(boxes):
+        box = boxes[random.integers(len(boxes))]
+        centre, side = (box[:2] + box[2:]) / 2, (box[2:] - box[:2]).max() * random.uniform(1.1, 2.2)
+    else:
+        centre, side = size * random.uniform(0.3, 0.7, 2), size.min() * random.uniform(0.15, 1)
+    angle, pixels = random.choice([0, random.uniform(0, 360)], p=[0.75, 0.25]), _CLOSE * PATCH
+    matrix = cv2.getRotationMatrix2D(centre.tolist(), -angle, pixels / side)
+    matrix[:, 2] += pixels / 2 - centre
+    source = cv2.GaussianBlur(photo.images[0], (0, 0), max(0.3, 0.3 * side / pixels))
+    image = cv2.warpAffine(source, matrix, (pixels, pixels), borderValue=source.mean((0, 1)).tolist())
+    labels = cv2.warpAffine(photo.labels, matrix, (pixels, pixels), flags=cv2.INTER_NEAREST, borderValue=IGNORE)
+    return View(degraded(coarse(image, random.uniform(1, 4)), random), on_cells(labels), float(np.radians(angle)))
+
+
+def on_cells(labels: np.ndarray) -> np.ndarray:
+    size = labels.shape[1] // PATCH * CELLS, labels.shape[0] // PATCH * CELLS
+    return cv2.resize(labels, size, interpolation=cv2.INTER_NEAREST_EXACT)
 
 
 def streaked(image: np.ndarray, step: np.ndarray) -> np.ndarray:
@@ -55,6 +105,32 @@ def coarse(image: np.ndarray, factor: float) -> np.ndarray:
     return cv2.resize(
         cv2.resize(image, None, fx=1 / factor, fy=1 / factor, interpolation=cv2.INTER_AREA), image.shape[1::-1]
     )
+
+
+def _cropped(
+    photo: Photo, size: tuple[int, int], angle: float, random: np.random.Generator, *, is_pasted: bool = False
+) -> tuple[np.ndarray, np.ndarray]:
+    """A turned window of (width, height): most of the photograph, or a close-up of a part of somebody."""
+    height, width = photo.labels.shape
+    scale, centre = np.sqrt(size[0] * size[1] / (height * width)), np.array([width, height]) / 2
+    if random.random() < 0.3:
+        hands = photo.labels == _HAND
+        places = np.argwhere(hands if hands.any() and random.random() < 0.4 else is_person(photo.labels))
+        centre = places[random.integers(len(places))][::-1] if len(places) else centre * random.uniform(0.5, 1.5, 2)
+        scale *= random.uniform(1.7, 4)
+    else:
+        scale *= random.uniform(0.55, 1.3) if is_pasted else random.uniform(0.95, 1.4)
+        centre = centre * random.uniform(0.85, 1.15, 2)
+    turn = np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
+    linear = scale * turn * [random.choice([-1, 1]), 1]
+    matrix = np.column_stack([linear, (np.array(size) - 1) / 2 - linear @ centre])
+    level = int(np.clip(np.round(-np.log2(scale) - 0.3), 0, len(photo.images) - 1))
+    source = photo.images[level]
+    halved = np.column_stack([linear * 2**level, matrix[:, 2] + linear.sum(1) * (2**level - 1) / 2])
+    # Mirrored people would point the wrong way, so the margin is a plain colour.
+    image = cv2.warpAffine(source, halved, size, borderValue=source.mean((0, 1)).tolist())
+    labels = cv2.warpAffine(photo.labels, matrix, size, flags=cv2.INTER_NEAREST, borderValue=IGNORE)
+    return image, labels
 
 
 def degraded(image: np.ndarray, random: np.random.Generator) -> np.ndarray:
@@ -73,10 +149,3 @@ def degraded(image: np.ndarray, random: np.random.Generator) -> np.ndarray:
         _, data = cv2.imencode(".jpg", image, [cv2.IMWRITE_JPEG_QUALITY, int(random.integers(25, 80))])
         image = np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR), np.uint8)
     return image
-
-
-def compressed(image: np.ndarray, factor: float, random: np.random.Generator) -> np.ndarray:
-    """A square, degraded, and enlarged by a factor from a video. In that, somebody distant has 20 pixels."""
-    small = imaging.resize_image(degraded(image, random), (round(len(image) / max(1.0, factor)),) * 2)
-    data = cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, int(random.integers(55, 98))])[1]
-    return cv2.resize(np.array(cv2.imdecode(data, cv2.IMREAD_COLOR)), image.shape[:2])

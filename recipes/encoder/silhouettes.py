@@ -70,19 +70,6 @@ def segmented(segmenter: Any, image: UInt8Array, people: Sequence[Annotation]) -
     return who
 
 
-@torch.inference_mode()
-def logits_in(segmenter: Any, image: UInt8Array, boxes: np.ndarray) -> torch.Tensor:
-    """The logits (n, H, W) of what SAM sees in each of the boxes (n, 4) of an image."""
-    size = image.shape[:2]
-    pixels = (cv2.resize(image, (_SIDE, _SIDE)) / 255 - (0.485, 0.456, 0.406)) / (0.229, 0.224, 0.225)
-    logits = segmenter(
-        pixel_values=torch.from_numpy(pixels).permute(2, 0, 1)[None].float(),
-        input_boxes=torch.from_numpy(boxes * _SIDE / np.tile(size[::-1], 2))[None].float(),
-        multimask_output=False,
-    ).pred_masks[0]
-    return functional.interpolate(logits, size, mode="bilinear")[:, 0]
-
-
 def drawn(size: tuple[int, ...], people: Sequence[Annotation]) -> UInt8Array:
     """The same from polygons."""
     who = np.zeros(size[:2], np.uint8)

@@ -39,6 +39,7 @@ class Estimator:
             joints.astype(np.float32),
             self.confidence,
             (abs(x - 100) < 15) * (abs(y - 100) < 65) * np.float32(1),
+            np.ones(33, np.float32),
         )
 
     def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:

@@ -14,7 +14,7 @@ from motionveil.analysis.votes.voters import is_drawn
 from motionveil.networks.dinov2 import PersonMaps
 from motionveil.scene.scene import Detection
 
-from .test_individuals import finder_of
+from .test_contours import finder_of
 from .test_plausibility import standing
 from .test_smoothing import TORSO, keyframes_of
 

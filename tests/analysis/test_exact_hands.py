@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from motionveil._core.types import Float32Array, UInt8Array
-from motionveil.analysis.exact_hands import with_exact_hands
 from motionveil.analysis.landmarks import Finder
+from motionveil.analysis.poses.hands import with_exact_hands
 from motionveil.analysis.sightings import Sighted, with_steady_depths
 from motionveil.networks.landmarks import LandmarkEstimator, Square, _square_of_palm
 from motionveil.rendering.posture import posture_of

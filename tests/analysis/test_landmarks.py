@@ -25,7 +25,7 @@ class Picky(LandmarkEstimator):
     def pose(self, image: UInt8Array, square: Square) -> Pose:
         joints = np.full((35, 4), 100, np.float32)
         joints[34, :2] = 140, 60
-        return Pose(joints, 1.0, np.zeros((256, 256), np.float32))
+        return Pose(joints, 1.0, np.zeros((256, 256), np.float32), np.ones(33, np.float32))
 
     def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
         return np.linspace((100, 0, 0), (100, 58, 0), 21, dtype=np.float32), float(np.cos(square.angle) < -0.9)
@@ -85,6 +85,6 @@ def test_the_square_of_somebody_seen_from_the_waist_up_is_centred_on_their_hips(
 @pytest.mark.parametrize("feet", [0, 1])
 def test_a_trunk_without_feet_is_not_continued_through_a_table(finder: Finder, feet: int) -> None:
     trunk = Detection(60, 20, np.full((100, 80), 1 + BODY_PARTS.index("torso"), np.uint8), 0.9)
-    pose = Pose(np.full((35, 4), feet, np.float32), 1.0, np.ones((256, 256), np.float32))
+    pose = Pose(np.full((35, 4), feet, np.float32), 1.0, np.ones((256, 256), np.float32), np.ones(33, np.float32))
     refined, _ = finder._refined(trunk, [], pose, Square(np.full(2, 100, np.float32), 200))
     assert refined.within((100, 127, 101, 128)).item() == (trunk.cells[0, 0] if feet else FRINGE)

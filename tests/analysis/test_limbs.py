@@ -1,6 +1,8 @@
-"""Limbs against their silhouette."""
+"""Limbs against their silhouette, and against a second look."""
 
 from dataclasses import replace
+from types import SimpleNamespace
+from typing import Any
 
 import cv2
 import numpy as np
@@ -8,12 +10,15 @@ import pytest
 
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.fingers import without_unfitting_hands
+from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.limbs import with_checked_limbs
 from motionveil.analysis.persistence import with_lasting_limbs
+from motionveil.analysis.poses import SecondLook
 from motionveil.analysis.sightings import Sighted, with_steady_depths
 from motionveil.analysis.tuning import Tuning
 from motionveil.analysis.votes.limbs import with_calm_limbs
 from motionveil.analysis.votes.voters import Voter
+from motionveil.networks.landmarks import Pose, Square
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import ANKLE, BODY, HANDS, KEYPOINTS, KNEE, LIMBS, VISIBLE, WRIST, mirrored
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, whole
@@ -80,6 +85,58 @@ def test_no_foot_grows_out_of_a_hip() -> None:
     keypoints = true_joints()
     keypoints[KNEE, :2], keypoints[LEFT_LEG[1:], :2] = (195, 190), (215, 185)
     assert checked(replace(body([]), keypoints=keypoints))[ANKLE, 1] == 290
+
+
+def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: int = 62, error: int = 0) -> Detection:
+    """The first person, given a network that sees them only in isolation. error: of limbs, except in a mirror."""
+    x, y = np.meshgrid(*[np.arange(GRID[0])] * 2)
+
+    def pose(crop: np.ndarray, square: Square) -> Pose:
+        # The colours tell where a crop is from. Only its middle is not faded.
+        window = np.s_[95:122, 124:132]
+        colours, pixels = crop[window].reshape(-1, 3), np.mgrid[window][::-1].reshape(2, -1).T
+        matrix = np.linalg.lstsq(colours, pixels)[0]
+        keypoints = mirrored(true_joints()) if matrix[0, 0] < 0 else true_joints()
+        keypoints[LEFT_ARM + LEFT_LEG, 0] += error * (matrix[0, 0] > 0)
+        points = np.vstack([[(180, ears)] * 11, keypoints[BODY, :2], [(180, 170), (180, 30)]])
+        joints = np.column_stack([points @ matrix[:2] + matrix[2], np.zeros(35), np.ones(35)]).astype(np.float32)
+        return Pose(joints, float(crop[20, 20, 2] > 50), joints, np.full(33, peak, np.float32))
+
+    estimator: Any = SimpleNamespace(pose=pose)
+    finder = Finder.of(np.dstack([x, y, np.ones(GRID)]).clip(max=255).astype(np.uint8), estimator)
+    return SecondLook(lambda *_: [forearm] * 3)(keyframe_of(*people), finder).detections[0]
+
+
+@pytest.mark.parametrize("limb", [LEFT_ARM, LEFT_LEG], ids=["arm", "leg"])
+@pytest.mark.parametrize("doubt", [{}, {"peak": 0.2}, {"error": -30}], ids=str)
+def test_two_distinct_looks_that_agree_outvote_the_first(limb: list[int], doubt: dict[str, Any]) -> None:
+    found = looked_at(person := body(limb, (-25, 0)), **doubt)
+    assert abs(np.array(found.keypoints) - true_joints())[limb, :2].max() == pytest.approx(25 * bool(doubt), abs=6)
+    assert found.doubted is (None if doubt else person.keypoints)
+
+
+def test_no_arm_moves_to_where_dinov2_sees_none() -> None:
+    assert looked_at(person := body(LEFT_ARM, (-25, 0)), forearm=-2) is person
+
+
+def test_missing_joints_must_be_distinct_fit_the_head_and_be_nobody_elses() -> None:
+    person = replace(body([]), keypoints=None)
+    assert abs(np.array(looked_at(person).keypoints) - true_joints())[:, :2].max() < 6
+    for found in (looked_at(person, peak=0.2), looked_at(person, ears=200), looked_at(person, body([]))):
+        assert found is person
+
+
+def test_the_joints_of_somebody_distant_give_way_to_those_that_fill_the_outline(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("motionveil.analysis.poses.is_distant", lambda *_: True)
+    squeezed = true_joints()
+    squeezed[BODY, 1] = 20 + 0.6 * squeezed[BODY, 1]
+    found = looked_at(person := replace(body([]), keypoints=squeezed))
+    assert abs(np.array(found.keypoints) - true_joints())[:, :2].max() < 6
+    assert found.doubted is squeezed
+    assert looked_at(person, peak=0.2) is person
+    assert looked_at(right := body([])) is right
 
 
 def test_a_leg_on_the_other_moves_onto_the_free_one() -> None:

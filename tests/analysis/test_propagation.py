@@ -23,7 +23,7 @@ from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, has_values
 from motionveil.scene.storage import Description, Scene
 
 from ..conftest import clips_of
-from .test_individuals import BLUE, GRID, LEG, RED, finder_of, iou, mask_of, person
+from .test_contours import BLUE, GRID, LEG, RED, finder_of, iou, mask_of, person
 
 GREEN, HAND = (30, 200, 30), 1 + BODY_PARTS.index("hand")
 Colour = tuple[int, int, int]

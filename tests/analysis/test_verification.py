@@ -56,7 +56,7 @@ def judged(
             joints[11:33] = other[BODY][:, [0, 1, 3, 2]]
             joints[:, :2] = np.linalg.solve(matrix[:, :2], (joints[:, :2] - matrix[:, 2]).T).T
             joints[:, 0] = len(seen) - 1 - joints[:, 0]
-        return Pose(joints, 1, joints)
+        return Pose(joints, 1, joints, joints)
 
     estimator: Any = SimpleNamespace(pose=pose)
     return verified([person], lambda name, _: bust if name == "bust" else [next(logits)], Finder.of(image, estimator))[

@@ -20,13 +20,12 @@ from .bodies import Trace, followed, traces_of, with_limbs
 from .close_ups import has_close_ups, with_close_ups
 from .completion import completed, with_lost_bodies
 from .confirmation import Confirmation
+from .contours import with_contours
 from .denoising import denoised
-from .exact_hands import with_exact_hands
 from .foreground import Footage, with_lost_people, with_lost_tracks
 from .gaps import carried
 from .groups import regrouped
 from .held import with_held
-from .individuals import with_individuals
 from .keyframes import (
     Change,
     Frame,
@@ -47,6 +46,11 @@ from .opinion import Opinion
 from .ownership import reassigned, with_pieces
 from .people import PeopleFinder, joined_at_seam, merged
 from .plausibility import has_face
+from .poses import SecondLook
+from .poses.crossing import with_own_arms
+from .poses.fusion import Fusion
+from .poses.hands import with_exact_hands
+from .poses.truncation import Continuation
 from .propagation import Propagation
 from .refinement import Summary, doubts_of, gap_at, keyed, numbered, resolve, summarise, tracks_of
 from .slivers import Slivers
@@ -108,12 +112,14 @@ class Analyser:
             return
         (frames, copies), classifier = fork(self._frames(clips)), self.people.classifier
         propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
-        confirmed = Confirmation(classifier, self.tuning)
+        with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
+        continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
         for keyframe in self._at_first_look(frames):
             frame = next(each for each in copies if each.index == keyframe.index)
             finder = Finder.of(frame.bright, self.landmarks, frame.coloured)
-            exact = with_individuals(propagated(keyframe, finder), classifier.individual, classifier.probe, finder)
-            yield confirmed(with_exact_hands(exact, finder), finder)
+            exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
+            posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
+            yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
 
     def stills(self, clips: Iterable[Clip], times: Container[float]) -> Iterator[Frame]:
         """Yield the frames at these times without their motion, and at most twice as large as the grid."""

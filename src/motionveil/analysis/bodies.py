@@ -91,7 +91,7 @@ def _settled(last: Float32Array, finder: Finder) -> tuple[Float32Array, Mask] | 
         return None
     square, before = square_of_body(last, _SIDE), None
     for _ in range(3):
-        joints, confidence, silhouette = finder.pose(square)
+        joints, confidence, silhouette, _ = finder.pose(square)
         body = body_of(joints)
         if confidence < 0.5 or not (is_seen := body[:, 2] >= VISIBLE).any():
             break

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from .. import imaging
 from ..scene.scene import PERSON, Detection, Keyframe
-from .individuals import is_distant, masks_in
+from .contours import is_distant, masks_in
 from .landmarks import Finder
 from .plausibility import has_face
 from .propagation import Classifier
@@ -39,8 +39,5 @@ class Confirmation:
 
     def _probability(self, person: Detection, finder: Finder) -> float:
         square = square_of_silhouette(person, _ROOM)
-        own, maps = (
-            masks_in(square, person, (), _CROP // 3)[..., 0],
-            self._classifier(finder.crop(square, _CROP), _PATCHES),
-        )
+        own, maps = masks_in(square, person, ())[..., 0], self._classifier(finder.crop(square, _CROP), _PATCHES)
         return float(imaging.resize_map(maps.person, own.shape)[own].sum() / max(1, int(own.sum())))

@@ -1,4 +1,4 @@
-"""The embedded DINOv2-small (Oquab et al., TMLR 2024): descriptors of anything, and a copy that knows people."""
+"""The embedded DINOv2-small (Oquab et al., TMLR 2024): descriptors of anything, and heads that recognise people."""
 
 from functools import partial
 from typing import Any, NamedTuple
@@ -14,10 +14,16 @@ from .probes import PROBE_PATCHES, PROBE_TOKENS, PROBES_PATH, Probe, features_of
 from .weights import ASSETS
 
 NAME, PATCH, BLOCKS = "dinov2_vits14", 14, 12
-TRUNK_PATH, PEOPLE_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.onnx"  # as published, and fine-tuned
-HELD_PATH, HELD_TOKENS = ASSETS / "dinov2_held.onnx", ("tokens_5", "tokens_8", "tokens_11")  # a head, and its inputs
-CELLS, FINE_CELLS = 4, 8  # along a patch: in most maps, and in the outlines of things and of one person
-_PEAK = 2  # cells around the peak of a heatmap that belong to it
+TRUNK_PATH, HEAD_PATH = ASSETS / "dinov2_small.onnx", ASSETS / "dinov2_people.onnx"
+PEOPLE_TOKENS = ("tokens_5", "tokens_8", "tokens_11")  # the outputs of the trunk that the head reads
+OWNERS_PATH, OWNERS_TOKENS = ASSETS / "dinov2_owners.onnx", ("tokens_2", *PEOPLE_TOKENS)  # the same for close-ups
+CLUTTER_PATH = ASSETS / "dinov2_clutter.onnx"  # a second opinion on people, from the same tokens
+CONTOURS_PATH = ASSETS / "dinov2_contours.onnx"  # the outline of one person, from the same tokens and a rough mask
+JOINTS_PATH = ASSETS / "dinov2_joints.onnx"  # their joints, from `PEOPLE_TOKENS` and that mask
+HELD_PATH = ASSETS / "dinov2_held.onnx"  # the things that people hold, from `PEOPLE_TOKENS` and colours
+FINE_CELLS = 8  # along a patch, in the outlines of things and of one person
+CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * FINE_CELLS  # along a side of the crop of a person, and of its masks
+JOINT_PIXELS, JOINT_CELLS, _HEATMAPS = 11 * PATCH, 11 * 4, 8  # the same for joints, and their kinds
 _HARMLESS, _HARMFUL = 1.0, 0.5  # logits by which it is to take some background for a thing, and some of a person
 
 
@@ -39,7 +45,7 @@ class OwnerMaps(NamedTuple):
     """Who is who among the large people in an image. All are float32, on grids that span it.
 
     Attributes:
-        logits: (h, w), those of `PersonMaps.person`.
+        logits: (h, w), of a person. Outlines are finer than those of `PersonMaps`, but small people may be missing.
         embeddings: (h / 2, w / 2, 16). Two cells probably have the same owner if these are less than 1 apart.
     """
 
@@ -47,89 +53,69 @@ class OwnerMaps(NamedTuple):
     embeddings: Float32Array
 
 
-class Individual(NamedTuple):
-    """One person in a square of n x n patches.
-
-    Attributes:
-        outline: (8n, 8n) float32, the logit that a cell shows them.
-        joints: (17, 4) float32, in the order of COCO: x and y from 0 to 1, and the probabilities that the joint is
-            there and occluded, and that it is there and visible.
-        maps: Of everybody in the square.
-    """
-
-    outline: Float32Array
-    joints: Float32Array
-    maps: PersonMaps
-
-
 class PersonClassifier:
-    """Tells people from things and from each other, in any pose and orientation. threads: see `load_network`."""
+    """Tells people from things, in any pose and orientation. threads: see `load_network`."""
 
     def __init__(self, *, threads: int | None = None) -> None:
         source, load = partial(FileSource, dynamic=True, allows_bf16=True), partial(load_network, threads=threads)
-        self._people = load(source(PEOPLE_PATH, compact=True))
-        self._trunk = load(source(TRUNK_PATH, HELD_TOKENS, compact=True))
+        self._trunk = load(source(TRUNK_PATH, OWNERS_TOKENS, compact=True))
+        self._head = load(source(HEAD_PATH))
+        self._clutter = load(source(CLUTTER_PATH))
+        self._owners = load(source(OWNERS_PATH))
         self._held = load(source(HELD_PATH))
+        self._contours = load(source(CONTOURS_PATH))
+        self._joints = load(source(JOINTS_PATH))
         self._probes = load_file(PROBES_PATH)
 
     def __call__(self, image: UInt8Array, patches: int) -> PersonMaps:
         """Classify the cells of an image (H, W, 3) uint8 RGB, resized to about this number of patches of 4x4 cells."""
-        return self.with_owners(image, patches)[0]
+        return self._maps(self._tokens(image, patches))
 
     def with_owners(self, image: UInt8Array, patches: int) -> tuple[PersonMaps, OwnerMaps]:
         """Like a call, but also tells large people from each other."""
-        image = _in_patches(image, patches)
-        prompt = np.zeros((1, *(side // PATCH * CELLS for side in image.shape[:2]), 2), np.float32)
-        person, parts, up, embeddings, *_ = (each[0] for each in self._people(image[None], prompt))
-        return _maps_of(person, parts, up), OwnerMaps(person[..., 0], embeddings)
-
-    def individual(self, crop: UInt8Array, masks: Mask) -> Individual:
-        """Look at one person in a square crop (H, H, 3) uint8 RGB.
-
-        masks: (4n, 4n, 2), roughly where that person is, and where all others are. The crop gets n x n patches.
-        """
-        outputs = self._people(_in_patches(crop, (len(masks) // CELLS) ** 2)[None], masks[None].astype(np.float32))
-        person, parts, up, _, outline, heatmaps, states = (each[0] for each in outputs)
-        return Individual(outline[..., 0], joints_in(heatmaps, states[0]), _maps_of(person, parts, up))
+        logits, embeddings = self._owners(*(tokens := self._tokens(image, patches)))
+        return self._maps(tokens), OwnerMaps(logits[0, ..., 0], embeddings[0])
 
     def things(self, image: UInt8Array, patches: int) -> Float32Array:
         """Like a call, but returns the logits (2h, 2w) of things that people can hold. What they wear is none."""
-        tokens = self._trunk(_in_patches(image, patches)[None])
+        tokens = self._tokens(image, patches)[-len(PEOPLE_TOKENS) :]
         guide = imaging.resize_image(image, tuple(FINE_CELLS * each for each in tokens[0].shape[1:3])) / np.float32(255)
         background, person, thing = np.moveaxis(self._held(*tokens, guide[None])[0][0], 2, 0)
         return np.asarray(thing - np.logaddexp(background - _HARMLESS, person + _HARMFUL))
 
+    def contour(self, crop: UInt8Array, masks: Mask) -> tuple[Float32Array, PersonMaps]:
+        """The logits (72, 72) of one person in a square crop (n, n, 3) uint8 RGB, and the maps of the crop.
+
+        masks: (72, 72, 2), roughly where that person is, and where all others are.
+        """
+        tokens = self._trunk((image := imaging.resize_image(crop, (CONTOUR_PIXELS,) * 2))[None])
+        guide = np.dstack([imaging.resize_image(image, masks.shape) / np.float32(255), masks])
+        return self._contours(*tokens, guide[None])[0][0, ..., 0], self._maps(tokens)
+
+    def joints(self, crop: UInt8Array, masks: Mask) -> Float32Array:
+        """The maps (44, 44, 22) of one person: heatmaps from 0 to 1, and fields. See `poses.affinity` and `contour`."""
+        tokens = self._trunk((image := imaging.resize_image(crop, (JOINT_PIXELS,) * 2))[None])[-len(PEOPLE_TOKENS) :]
+        guide = np.dstack([imaging.resize_image(each, (JOINT_CELLS,) * 2) for each in (image, masks * np.uint8(255))])
+        logits, fields = np.split(self._joints(*tokens, guide[None] / np.float32(255))[0][0], [_HEATMAPS], 2)
+        return np.dstack([0.5 + 0.5 * np.tanh(logits / 2), fields])
+
     def probe(self, name: Probe, crop: UInt8Array) -> list[float]:
         """The logits of a linear probe for a square crop (n, n, 3) uint8 RGB."""
-        tokens = self._trunk(_in_patches(crop, PROBE_PATCHES**2)[None])[-len(PROBE_TOKENS) :]
+        tokens = self._tokens(crop, PROBE_PATCHES**2)[-len(PROBE_TOKENS) :]
         return [*map(float, features_of(name, tokens) @ self._probes[name])]
 
+    def _tokens(self, image: UInt8Array, patches: int) -> tuple[Any, ...]:
+        scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5
+        rows, columns = (int(np.clip(round(side * scale), 2, patches // 2)) for side in image.shape[:2])
+        return self._trunk(imaging.resize_image(image, (rows * PATCH, columns * PATCH))[None])
 
-def joints_in(heatmaps: Float32Array, states: Float32Array) -> Float32Array:
-    """`Individual.joints` from logits: (n, n, 17) of their places, and (17, 3) of being absent, occluded or visible.
-
-    A joint lies at the centre of its highest peak, and is only as likely as that peak is.
-    """
-    places = imaging.pixel_grid(side := len(heatmaps), side).reshape(-1, 2)
-    shares = _softmax(heatmaps.reshape(side * side, -1).T)
-    shares *= abs(places - places[shares.argmax(1), None]).max(2) <= _PEAK
-    masses = shares.sum(1, keepdims=True)
-    return np.hstack([(shares @ places / masses + 0.5) / side, masses**0.5 * _softmax(states)[:, 1:]], dtype=np.float32)
-
-
-def _in_patches(image: UInt8Array, patches: int) -> UInt8Array:
-    scale = (patches / (image.shape[0] * image.shape[1])) ** 0.5
-    rows, columns = (int(np.clip(round(side * scale), 2, patches // 2)) for side in image.shape[:2])
-    return imaging.resize_image(image, (rows * PATCH, columns * PATCH))
-
-
-def _maps_of(person: Float32Array, parts: Float32Array, up: Float32Array) -> PersonMaps:
-    return PersonMaps(np.asarray(0.5 + 0.5 * np.tanh(person[..., 0] / 2), np.float32), _softmax(parts), up)
-
-
-def _softmax(logits: Float32Array) -> Float32Array:
-    odds = np.exp(logits - logits.max(-1, keepdims=True))
-    return np.asarray(odds / odds.sum(-1, keepdims=True), np.float32)
+    def _maps(self, tokens: tuple[Any, ...]) -> PersonMaps:
+        logits, up = (each[0] for each in self._head(*tokens[-len(PEOPLE_TOKENS) :]))
+        # The two heads err in different places. With the other outputs of the second, those who lie lose their heads.
+        person = (logits[..., 0] + self._clutter(*tokens)[0][0, ..., 0]) / 2
+        odds = np.exp(np.dstack([person, logits[..., 1:]]).clip(-30, 30))
+        parts = np.asarray(odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True), np.float32)
+        return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
 
 
 class _Descriptors:

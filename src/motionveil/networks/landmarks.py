@@ -49,18 +49,20 @@ class Pose(NamedTuple):
             and a point above the head.
         confidence: That there is a person, from 0 to 1.
         silhouette: (256, 256), the probability that a pixel of the square shows them.
+        peaks: (33,), from 0 to 1, the heatmap of each joint at its place. Unlike visibility, it is low for a guess.
     """
 
     joints: Float32Array
     confidence: float
     silhouette: Float32Array
+    peaks: Float32Array
 
     def mirrored(self, width: int) -> Pose:
         """The same body in the mirror image of a picture that is so many pixels wide."""
         order = np.r_[0, 4:7, 1:4, 7 + (np.arange(26) ^ 1), 33, 34]  # exchanges left and right
         joints = self.joints[order]
         joints[:, 0] = width - 1 - joints[:, 0]
-        return Pose(joints, self.confidence, self.silhouette[:, ::-1])
+        return Pose(joints, self.confidence, self.silhouette[:, ::-1], self.peaks[order[:33]])
 
 
 class LandmarkEstimator:
@@ -72,7 +74,8 @@ class LandmarkEstimator:
         raw = raw.reshape(-1, 5)[:35].copy()
         raw[:33, :2] = 4 * _on_peaks(raw[:33, :2] / np.float32(4), heatmaps[0])
         joints = np.column_stack([_placed(raw, square, POSE_PIXELS), _sigmoid(raw[:, 3])])
-        return Pose(joints, confidence.item(), _sigmoid(silhouette[0, ..., 0]))
+        x, y = np.rint(raw[:33, :2] / 4).astype(int).clip(0, len(heatmaps[0]) - 1).T
+        return Pose(joints, confidence.item(), _sigmoid(silhouette[0, ..., 0]), _sigmoid(heatmaps[0, y, x, range(33)]))
 
     def hand(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
         """The landmarks (21, 3) of a hand as x, y and depth in pixels, and the confidence from 0 to 1."""

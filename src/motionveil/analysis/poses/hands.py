@@ -5,11 +5,11 @@ from dataclasses import replace
 
 import numpy as np
 
-from .._core.types import Float32Array
-from ..scene.keypoints import BODY, HANDS, HIP, WRIST, hands_overlap, reach_of, size_of_hand
-from ..scene.scene import Detection, Keyframe
-from .landmarks import Finder, is_same_hand
-from .plausibility import with_covered
+from ..._core.types import Float32Array
+from ...scene.keypoints import BODY, HANDS, HIP, WRIST, hands_overlap, reach_of, size_of_hand
+from ...scene.scene import Detection, Keyframe
+from ..landmarks import Finder, is_same_hand
+from ..plausibility import with_covered
 
 _LOOKS = 3  # at most, for one hand
 _SURE = 0.8  # least confidence of a look

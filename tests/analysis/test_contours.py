@@ -5,11 +5,11 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-from motionveil.analysis.contours import Outliner, outlined, redrawn
 from scripts.fidelity import frames_at, references_of
 
 from motionveil import imaging
 from motionveil._core.types import BODY_PARTS
+from motionveil.analysis.contours import Outliner, outlined, redrawn
 from motionveil.analysis.landmarks import Finder
 from motionveil.networks.dinov2 import PersonClassifier, PersonMaps
 from motionveil.networks.landmarks import LandmarkEstimator
