@@ -228,6 +228,53 @@ def test_nor_is_one_that_passes_in_front_of_a_sleeper() -> None:
     assert not any(each[110:170, 245:].any() for each in run.covers)
 
 
+def car_passes() -> list[Step]:
+    """It partly hides a sleeper. Together, they have about four times their area."""
+    return [(room((LYING, BODY), ((x, 130, x + 170, 205), WOOD + x % 60)), ()) for x in range(100, 340, 30)]
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["before", "after"])
+def test_somebody_who_crawls_in_stages_is_covered_but_makes_no_room_for_a_car(order: int) -> None:
+    boxes = [(210, 190 + step, 330, 220 + step) for step in (75, 50, 25, 0) for _ in range(5)]
+    steps = [(room(), []), stands((200, 150, 230, 290)), *((room((box, BODY)), []) for box in boxes)]
+    covers = Run([*steps, *car_passes(), *lies(8)][::order]).covers[::order]
+    assert all(cover[slices(box)].all() for cover, box in zip(covers[2:], boxes + [LYING] * 16, strict=True))
+    assert max(each[130:170].sum() for each in covers[len(steps) :]) < 0.35 * 170 * 40
+
+
+def test_somebody_who_lies_down_beside_traffic_is_covered_without_it() -> None:
+    traffic = [(room((LYING, BODY), ((0, 150, 480, 188), WOOD + 30 * (index % 2))), ()) for index in range(8)]
+    covers = Run([(room(), []), stands(), *traffic, *lies(8)]).covers
+    assert all(each[slices(LYING)].all() for each in covers[2:])
+    assert max(each[150:175, 245:].mean() for each in covers) < 0.2
+
+
+@pytest.mark.parametrize(
+    ("first", "others"),
+    [(STANDING, []), ((200, 0, 230, 220), [posed((20, 20, 32, 60))]), ((170, 0, 260, 220), [])],
+    ids=["in full view", "up to the top, behind somebody small", "headless"],
+)
+def test_the_way_of_somebody_is_covered_who_rests_only_briefly(first: Box, others: list[Detection]) -> None:
+    way = [(210, 190 - 10 * step, 330 - 12 * step, 220 - 8 * step) for step in range(6, 0, -1)]
+    steps = [(room(), []), stands(first), *((room((box, BODY)), []) for box in way), *lies(5), *[(room(), [])] * 7]
+    covers = Run([(image, [*found, *others]) for image, found in steps]).covers
+    assert all(cover[slices(box)].all() for cover, box in zip(covers[2:], way, strict=False))
+
+
+@pytest.mark.parametrize(
+    "shifts",
+    [
+        [0] * 10 + [0, 8, 16, 24, 32, 40, 32, 24, 16, 8] * 3 + [0] * 4 + [8, 16, 24],
+        [each for each in (0, 25, 50, 75, 50, 25, 0, 25, 50) for _ in range(5)],
+    ],
+    ids=["hardly pausing", "once a second"],
+)
+def test_somebody_restless_stays_covered(shifts: list[int]) -> None:
+    boxes = [(210, 190 + each, 330, 220 + each) for each in shifts]
+    covers = Run([(room(), []), stands(), *((room((box, BODY)), []) for box in boxes)]).covers
+    assert all(cover[slices(box)].all() for cover, box in zip(covers[2:], boxes, strict=True))
+
+
 def test_what_had_joints_once_but_never_convinced_is_not_covered_for_long() -> None:
     bottle = replace(posed(STANDING), score=0.3)
     image = room((STANDING, BODY))
