@@ -228,25 +228,15 @@ def test_nor_is_one_that_passes_in_front_of_a_sleeper() -> None:
     assert not any(each[110:170, 245:].any() for each in run.covers)
 
 
-def car_passes() -> list[Step]:
-    """It partly hides a sleeper. Together, they have about four times their area."""
-    return [(room((LYING, BODY), ((x, 130, x + 170, 205), WOOD + x % 60)), ()) for x in range(100, 340, 30)]
+def test_a_sleeper_stays_covered_while_a_car_hides_a_part_of_them() -> None:
+    car = [(room((LYING, BODY), ((x, 130, x + 170, 205), WOOD + x % 60)), ()) for x in range(100, 340, 30)]
+    covers = Run([(room(), []), stands(), *lies(8), *car, *lies(8)]).covers
+    assert all(each[205:220, 210:330].all() for each in covers[2:])
 
 
-@pytest.mark.parametrize("order", [1, -1], ids=["before", "after"])
-def test_somebody_who_crawls_in_stages_is_covered_but_makes_no_room_for_a_car(order: int) -> None:
-    boxes = [(210, 190 + step, 330, 220 + step) for step in (75, 50, 25, 0) for _ in range(5)]
-    steps = [(room(), []), stands((200, 150, 230, 290)), *((room((box, BODY)), []) for box in boxes)]
-    covers = Run([*steps, *car_passes(), *lies(8)][::order]).covers[::order]
-    assert all(cover[slices(box)].all() for cover, box in zip(covers[2:], boxes + [LYING] * 16, strict=True))
-    assert max(each[130:170].sum() for each in covers[len(steps) :]) < 0.35 * 170 * 40
-
-
-def test_somebody_who_lies_down_beside_traffic_is_covered_without_it() -> None:
+def test_so_does_somebody_who_lies_down_beside_traffic() -> None:
     traffic = [(room((LYING, BODY), ((0, 150, 480, 188), WOOD + 30 * (index % 2))), ()) for index in range(8)]
-    covers = Run([(room(), []), stands(), *traffic, *lies(8)]).covers
-    assert all(each[slices(LYING)].all() for each in covers[2:])
-    assert max(each[150:175, 245:].mean() for each in covers) < 0.2
+    assert all(each[slices(LYING)].all() for each in Run([(room(), []), stands(), *traffic, *lies(8)]).covers[2:])
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,6 @@ Somebody who gets up is the same with time reversed, so these sweeps read the vi
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import reduce
-from itertools import starmap
 from typing import NamedTuple
 
 import cv2
@@ -37,7 +35,6 @@ _TRACE = 0.2  # probability of a person, in the best of three turns, from which 
 _REACH = 0.7  # within which foreground may be a head or a limb that it misses, relative to the root of their area
 _WAY = 1.0  # likewise, how far they may be from their place of rest while they move
 _LARGER = 2.0  # and how much larger their foreground may be than that place; more may be a passing car
-_STAY = 1.0  # seconds for which they must stay in a place for it to be covered even if a car touches them
 _PATIENCE = 30.0  # seconds at rest after which foreground without a trace of anybody becomes background
 Look = Callable[[UInt8Array, Box, int, int], Opinion]  # at a window of a frame, with so many patches, by quarter turns
 
@@ -67,18 +64,6 @@ class _Step(NamedTuple):
     unjudged: Mask
 
 
-class _Rest(NamedTuple):
-    """Where people are at rest in a step, (rows, columns) each.
-
-    room: the area of the largest of them who is near a cell. lasting: their cells that are still theirs a moment later.
-    """
-
-    time: float
-    step: _Step
-    room: Float32Array
-    lasting: Mask
-
-
 def with_lost_people(
     keyframes: Iterable[Keyframe], frames: Iterable[Frame | None], look: Look, tuning: Tuning, *, backwards: bool
 ) -> Iterator[Keyframe]:
@@ -86,8 +71,7 @@ def with_lost_people(
 
     frames: one for each keyframe. backwards: whether both come in reverse order.
     """
-    rests = starmap(_rest_in, with_context(_steps(keyframes, frames, look, tuning, backwards=backwards), _STAY))
-    for (_, step, *_), near in with_context(rests, tuning.join_seconds):
+    for step, near in with_context(_steps(keyframes, frames, look, tuning, backwards=backwards), tuning.join_seconds):
         keyframe, cells = step.keyframe, np.where(_under_way(step, near), np.uint8(FRINGE), step.cells)
         for each in (each for each in keyframe.detections if each.label == LOST):
             cells = np.where(cells, cells, each.within(whole(keyframe.grid)))
@@ -122,27 +106,17 @@ def _reversed(keyframe: Keyframe, later: Keyframe) -> Keyframe:
     return replace(later, times=(-keyframe.time,), flows=flows, detections=keyframe.detections)
 
 
-def _rest_in(step: _Step, near: Iterable[_Step]) -> _Rest:
-    *_, last = (each for each in near if each.shot == step.shot)
-    cells, room = step.cells > 0, np.zeros(step.cells.shape, np.float32)
-    for shape in _pieces(cells, cells):
-        is_near = imaging.distance_transform(~shape) <= _WAY * np.sqrt(shape.sum())
-        np.maximum(room, shape.sum(), out=room, where=is_near)
-    return _Rest(step.time, step, room, cells & (last.cells > 0))
-
-
-def _under_way(step: _Step, near: Iterable[_Rest]) -> Mask:
-    """What moves close to where somebody is at rest a moment before or after: they lie down, or turn over.
-
-    Their size is that at one time: the places of several seconds together would have room for a car.
-    A place in which somebody stays is covered whatever touches it.
-    """
-    if not step.unjudged.any():
-        return step.unjudged
-    rests, pieces = [each for each in near if each.step.shot == step.shot], imaging.components(step.places)
-    room = reduce(np.maximum, (each.room for each in rests))
-    is_theirs = imaging.dilate(reduce(np.logical_or, (each.lasting for each in rests)), _RIM)
-    return (is_theirs | (np.bincount(pieces.ravel())[pieces] <= _LARGER * room)) & step.unjudged & (step.cells == 0)
+def _under_way(step: _Step, near: Iterable[_Step]) -> Mask:
+    """What moves close to where somebody is at rest a moment before or after: they lie down, or turn over."""
+    found = np.zeros_like(step.places)
+    if step.unjudged.any():
+        resting = np.any([each.cells > 0 for each in near if each.shot == step.shot], 0)
+        pieces = imaging.components(step.places)
+        areas = np.bincount(pieces.ravel())[pieces]
+        for shape in _pieces(resting, resting):
+            is_near = imaging.distance_transform(~shape) <= _WAY * np.sqrt(shape.sum())
+            found |= is_near & (areas <= _LARGER * shape.sum())
+    return found & step.unjudged & (step.cells == 0)
 
 
 class _Background:
@@ -254,7 +228,6 @@ class _Foreground:
                     self._judged &= ~shape
                     continue
                 is_near = imaging.distance_transform(~shape) <= _REACH * np.sqrt(shape.sum())
-                is_near &= is_still  # what moves is left to `_under_way`; a passing car would add to their size
                 self._cells[place & is_near & (self._cells == 0)], self._cells[shape] = FRINGE, parts[shape]
 
     def _parts_in(self, place: Mask, sure: Mask, frame: Frame) -> UInt8Array:
