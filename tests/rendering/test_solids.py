@@ -108,3 +108,13 @@ def test_the_light_jumps_only_at_a_cut(is_cut: bool) -> None:
 @pytest.mark.parametrize(("height", "level", "is_brighter"), [(15, 100, True), (15, 220, False), (100, 100, False)])
 def test_distant_tops_stand_out_from_a_dull_scene(height: int, level: int, is_brighter: bool) -> None:
     assert (lighting_of((level, level, level)).top((96, 146, 116), block(height, 6))[1] > 150) == is_brighter
+
+
+@pytest.mark.parametrize("level", [10, 35, 55])
+def test_trousers_stand_out_from_a_dark_scene(level: int) -> None:
+    lighting = lighting_of((level, level, level))
+    assert np.mean(lighting.trousers((54, 54, 62)) * gains_of(lighting)) > level + 40
+
+
+def test_trousers_keep_their_colour_in_daylight() -> None:
+    assert lighting_of((110, 110, 110)).trousers((54, 54, 62)) == [54, 54, 62]

@@ -108,7 +108,8 @@ class StandIn:
                 person = continued_behind(seen, (each for each, _ in people[index:]))
                 person = continued_along_bones(person, (each for each, _ in people if each is not seen))
                 own = [arm for each in traced for arm in each if arm.owner == seen.number]
-                outfit = Outfit(tops[seen.number], usual.trousers, [(arm, tops[arm.owner]) for arm in arms], own)
+                sleeves = [(arm, tops[arm.owner]) for arm in arms]
+                outfit = Outfit(tops[seen.number], lighting.trousers(usual.trousers), sleeves, own)
                 (cloth := clothes[person.number]).advance(person, flow, time)
                 behind = [Head(*each.head.tolist()) for each, *_ in figures if each.head is not None]
                 layers = layers_of(person if self.expressions else _still(person), behind, outfit, cloth, heads, scale)

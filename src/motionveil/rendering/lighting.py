@@ -13,6 +13,8 @@ _MUTED, _ABOVE = 0.9, 20  # share of grey in a large, wholly vague top, and its 
 _SLATE = 0.8, 1.05, 1.15  # its tint; mixed with a neutral grey, orange would look like bare skin
 _DISTANT = 0.15, 0.3  # lengths, relative to the short side, between which a figure ceases to need contrast
 _VIVID, _BRIGHT = 210, (130, 170)  # the highest channel of its top, and mean levels of a scene between which that ends
+_LIFT = 42, 58, 76  # levels by which trousers are paler in the dark; bluish, so that none look like bare skin
+_DARK = 55, 75  # mean levels of a scene between which that ends
 
 
 class Lighting:
@@ -36,6 +38,10 @@ class Lighting:
         colour = np.multiply(usual, 1 + need * (_VIVID / max(usual) - 1))
         grey = np.multiply(_SLATE, min(120.0, self._brightness + _ABOVE))
         return [*map(float, colour + _MUTED * person.vagueness * min(1.0, 2 * length) ** 2 * (grey - colour))]
+
+    def trousers(self, usual: Colour) -> Colour:
+        """The colour of somebody's trousers. Dark ones would vanish in a dark scene, and the gait with them."""
+        return [*map(float, np.add(usual, np.multiply(_LIFT, np.interp(self._brightness, _DARK, (1, 0)))))]
 
     def exposed(self, layer: Layer) -> Layer:
         """A layer in this light."""
