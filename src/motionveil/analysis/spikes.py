@@ -11,10 +11,12 @@ from ..scene.keypoints import ELBOW, HANDS, HIP, LIMBS, VISIBLE, reach_of, with_
 from ..scene.scene import Detection, Keyframe
 from .limbs import is_stretched_out
 from .plausibility import corrected
+from .spins import turn_between
 
 SPIKE_SECONDS = 0.45  # before and after, which hold two keyframes each
 _DETOUR, _ACCELERATION = 0.4, 120.0  # of a spike, at least: in upper arms, and in these per square second (about 4 g)
 _GRAVITY = _ACCELERATION / 4  # a shrug is slower
+_SPIN = 1.0  # radians by which a trunk turns, from which its limbs go round with it, and only seem to dart
 _JERK = 0.2, 1.0  # detours of shoulders under a steady head that are errors; beyond them, it is another person
 
 
@@ -36,6 +38,9 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
     keypoints, samples = np.array(person.keypoints), [_sample_of(person, each) for each in window]
     first, now, last = samples[1:4]
     if not (first and now and last):
+        return person
+    turns = turn_between(first.keypoints, now.keypoints), turn_between(now.keypoints, last.keypoints)
+    if turns[0] * turns[1] > 0 and abs(sum(turns)) > _SPIN:
         return person
     before, after = now.time - first.time, last.time - now.time
     keypoints[:ELBOW, :2] -= _jerk([first, now, last], samples)
