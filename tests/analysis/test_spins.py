@@ -55,7 +55,7 @@ def film(degrees: Callable[[int], float], gap: Collection[int] = GAP) -> list[Ke
 def bridged(keyframes: list[Keyframe], person: Detection | None = None) -> Detection:
     """The gymnast in the gap, or somebody in their stead."""
     keyframe = keyframes[NOW] if person is None else replace(keyframes[NOW], detections=(person,))
-    return with_spins(keyframe, keyframes).detections[0]
+    return [*with_spins([*keyframes[:NOW], keyframe, *keyframes[NOW + 1 :]])][NOW].detections[0]
 
 
 def error_of(found: Detection, true: Detection) -> float:
@@ -83,13 +83,60 @@ def test_a_smoothed_somersault_does_not_shrink() -> None:
         (lambda index: 30 * max(0, index - 7), GAP),
         (lambda index: -20 * abs(index - 7), GAP),
         (lambda index: 7 * index, GAP),
+        (lambda index: 15 * index - 110 * (index > 9), GAP),
+        (lambda index: 5 * index + 200 * (index > 9), GAP),
         (lambda index: 20 * index, range(6, 15)),
         (lambda index: 30 * index, range(8, 24)),
     ],
-    ids=["still before", "the other way before", "hardly turned", "too long", "never found again"],
+    ids=[
+        "still before",
+        "the other way before",
+        "hardly turned",
+        "a sway",
+        "too sudden",
+        "too long",
+        "never found again",
+    ],
 )
 def test_no_spin_is_made_up(degrees: Callable[[int], float], gap: range) -> None:
     assert not bridged(film(degrees, gap)).has_joints
+
+
+def test_a_jitter_is_no_spin() -> None:
+    keyframes = film(lambda index: {6: -11, 14: 11}.get(index, 0), range(8, 13))[6:15]
+    keyframes[0], keyframes[-1] = replace(keyframes[0], times=(0.667,)), replace(keyframes[-1], times=(1.333,))
+    assert not [*with_spins(keyframes)][4].detections[0].has_joints
+
+
+def test_guessed_hips_show_no_spin() -> None:
+    keyframes = film(lambda index: 30 * index)
+    for keypoints in (each.detections[0].keypoints for each in keyframes):
+        if keypoints is not None:
+            keypoints[HIP:KNEE, 2] = 0.1
+    assert not bridged(keyframes).has_joints
+
+
+def test_a_scrap_gets_no_body() -> None:
+    scrap = Detection(170, 160, np.full((20, 20), TORSO, np.uint8), 0.9, track=1, number=1)
+    assert bridged(film(lambda index: 30 * index), scrap) is scrap
+
+
+def test_no_held_thing_shows_beside_a_guessed_head() -> None:
+    keyframes = (replace(each, held=np.ones((1, *GRID), bool)) for each in film(lambda index: 30 * index))
+    assert [each.index for each in with_spins(keyframes) if each.held is None] == [*GAP, GAP.stop]
+
+
+def test_the_straight_way_stays_covered() -> None:
+    found, ends = bridged(film(lambda index: 30 * index)), (gymnast(210), gymnast(360))
+    assert np.array(found.former_head)[:2] == pytest.approx(
+        np.average([x.head[:2] for x in ends if x.head is not None], 0, (2, 3))
+    )
+    assert len(found.poses) == 2
+
+
+def test_a_head_is_not_replaced_if_it_could_not_stay_covered() -> None:
+    keyframes, head = film(lambda index: 30 * index), np.array(Head(180, 60, 15, 0, 1, 0, 0, -1, -1), np.float32)
+    assert bridged(keyframes, replace(keyframes[NOW].detections[0], head=head, former_head=head + 9)).head is head
 
 
 def test_a_silhouette_refutes_a_spin() -> None:

@@ -44,7 +44,7 @@ from .remains import with_remains
 from .sightings import sightings, with_steady_depths
 from .slivers import with_slivers_of, without_slivers
 from .spikes import SPIKE_SECONDS, without_spikes
-from .spins import SPIN_SECONDS, with_spins
+from .spins import with_spins
 from .tuning import CERTAIN, INSTANT, NOISE, Tuning
 from .turns import turned
 from .votes import voted
@@ -90,8 +90,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     found, keyframes = fork(starmap(_without_dropouts, with_context(keyframes, INSTANT)))
-    keyframes = starmap(with_spins, with_context(keyframes, SPIN_SECONDS))
-    keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(keyframes, seconds)))
+    keyframes = map(with_fitting_joints, starmap(_smoothed, with_context(with_spins(keyframes), seconds)))
     keyframes = map(
         with_recovered_limbs, map(without_double_hands, bridged(keyframes, tuning)), originals, strict=False
     )

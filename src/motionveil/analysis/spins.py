@@ -3,7 +3,7 @@
 Angles are clockwise, in radians.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise, product, starmap
 from typing import NamedTuple
@@ -11,18 +11,19 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.keypoints import ANKLE, BODY, ELBOW, HEEL, HIP, KNEE, LIMBS, SHOULDER, Head, unit, with_sides_of
+from ..scene.context import with_context
+from ..scene.keypoints import ANKLE, BODY, ELBOW, HEEL, HIP, KNEE, LIMBS, SHOULDER, VISIBLE, Head, unit, with_sides_of
 from ..scene.scene import FRINGE, Detection, Keyframe
-from .plausibility import has_face, share_beyond_bones, with_former_head
+from .plausibility import has_face, share_beyond_bones, with_covered, with_former_head
 from .squares import points_of
 from .tuning import INSTANT
 from .votes.voters import is_drawn
 
 _GAP = 0.75  # the longest that is bridged, in seconds; hardly anybody is in the air for longer
-SPIN_SECONDS = _GAP + INSTANT / 2
-"""The time before and after a keyframe that `with_spins` needs."""
-_SLOWEST, _LEAST = 1.0, 0.8  # least rate of a spin, per second; and the angle up to which the straight way will do
+_SLOWEST, _TUCK = 0.7, 6.0  # least rate of a spin, per second; and the factor by which a tuck may speed it up
+_ANGLES = 0.8, 5.0  # of a spin: for less, the straight way will do; more is likelier to be a sway back
 _UNEXPLAINED = 0.5  # share of a silhouette beyond the bones from which it refutes them
+_WHOLE = 0.4  # least share of its usual area; less is only a piece of a body
 _TURNS, _BENDS = (-0.5, -0.25, 0, 0.25, 0.5), (-1.2, -0.8, -0.4, 0, 0.4, 0.8, 1.2)  # tried for a body, and for legs
 _STIFFNESS = 0.06  # by which each radian of those must improve the fit to a silhouette, in roots of its area
 _SAMPLES = 400  # of its cells, at most
@@ -68,29 +69,38 @@ def _rotation(angle: float) -> Float32Array:
 
 
 def turn_between(first: Float32Array, second: Float32Array) -> float:
-    """The smaller angle by which the spine turns from some keypoints (64, 4) to others."""
-    return _angle(*((each[HIP:KNEE, :2] - each[:ELBOW, :2]).mean(0) for each in (first, second)))
+    """The smaller angle by which the spine turns from some keypoints (64, 4) to others; 0 if hips are a guess."""
+    are_seen = all(each[HIP:KNEE, 2].min() >= VISIBLE for each in (first, second))
+    return are_seen * _angle(*((each[HIP:KNEE, :2] - each[:ELBOW, :2]).mean(0) for each in (first, second)))
 
 
-def with_spins(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Give joints and a head to those who have lost theirs in mid-spin. near: the keyframes within `SPIN_SECONDS`."""
+def with_spins(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Yield keyframes with joints and a head for those who have lost theirs in mid-spin.
 
-    def bridged(person: Detection) -> Detection:
-        if person.has_joints or has_face(person) or not is_drawn(person):
-            return person
-        poses = [
-            _Pose(other.time - keyframe.time, np.array(each.keypoints), each.head)
-            for other in near
-            for each in other.detections
-            if each.track == person.track and each.has_joints and each.head is not None
-        ]
-        before, after = ([each for each in poses[::side] if side * each.time > 0] for side in (-1, 1))
-        if not (before and after and (angle := _angle_across(before, after))):
-            return person
-        posed = _posed(with_former_head(person, person.head, keyframe.grid), before[0], after[0], angle)
-        return posed if person.is_assumed or share_beyond_bones(posed, range(1, FRINGE)) < _UNEXPLAINED else person
+    No held thing shows until the next keyframe: such a head is a guess, and the real one can pass for a ball.
+    """
+    was_guessed = False
+    for keyframe, near in with_context(keyframes, _GAP + INSTANT / 2):
+        people = tuple(_bridged(each, keyframe, near) for each in keyframe.detections)
+        is_guessed = people != keyframe.detections
+        yield replace(keyframe, detections=people, held=None if is_guessed or was_guessed else keyframe.held)
+        was_guessed = is_guessed
 
-    return replace(keyframe, detections=tuple(map(bridged, keyframe.detections)))
+
+def _bridged(person: Detection, keyframe: Keyframe, near: Sequence[Keyframe]) -> Detection:
+    keeps_head = has_face(person) or (person.head is not None and person.former_head is not None)
+    if person.has_joints or person.is_hand or keeps_head or not is_drawn(person):
+        return person
+    track = [(other.time, each) for other in near for each in other.detections if each.track == person.track]
+    track = [(time - keyframe.time, each) for time, each in track if each.has_joints and each.head is not None]
+    poses = [_Pose(time, np.array(each.keypoints), np.array(each.head)) for time, each in track]
+    before, after = ([each for each in poses[::side] if side * each.time > 0] for side in (-1, 1))
+    if not (before and after and (angle := _angle_across(before, after))):
+        return person
+    posed = _posed(person, before[0], after[0], angle, keyframe.grid)
+    is_whole = person.silhouette.sum() > _WHOLE * np.median([each.silhouette.sum() for _, each in track])
+    fits = person.is_assumed or share_beyond_bones(posed, range(1, FRINGE)) < _UNEXPLAINED
+    return posed if is_whole and fits else person
 
 
 def _angle_across(before: Sequence[_Pose], after: Sequence[_Pose]) -> float:
@@ -99,21 +109,28 @@ def _angle_across(before: Sequence[_Pose], after: Sequence[_Pose]) -> float:
     Whoever falls away from the camera ends up upside down too, but has not turned in the picture before.
     """
     rates, seconds = np.array([_rate_of(before), _rate_of(after)]), after[0].time - before[0].time
-    angle = turn_between(before[0].keypoints, after[0].keypoints)
-    angle += 2 * np.pi * round(float(rates.mean() * seconds - angle) / (2 * np.pi))  # it may be the long way round
-    return angle if seconds < _GAP and abs(angle) > _LEAST and (np.sign(angle) * rates).min() > _SLOWEST else 0.0
+    way = float(np.sign(rates[0]))
+    angle = way * turn_between(before[0].keypoints, after[0].keypoints) % (2 * np.pi)  # it may be the long way round
+    is_spin = (way * rates).min() > _SLOWEST and _ANGLES[0] < angle < min(
+        _ANGLES[1], _TUCK * abs(rates.mean()) * seconds
+    )
+    return way * angle if is_spin and seconds < _GAP else 0.0
 
 
 def _rate_of(poses: Sequence[_Pose]) -> float:
-    """The angle per second by which a spine turns beside the first of its poses; 0 if that is not known."""
+    """The angle per second by which a spine turns beside the first of its poses. A jitter counts for little."""
     near = [each for each in poses if abs(each.time - poses[0].time) < INSTANT / 2]
-    seconds = near[-1].time - near[0].time
-    return sum(turn_between(one.keypoints, two.keypoints) for one, two in pairwise(near)) / seconds if seconds else 0.0
+    seconds = float(np.copysign(INSTANT / 2, poses[0].time))
+    return sum(turn_between(one.keypoints, two.keypoints) for one, two in pairwise(near)) / seconds
 
 
-def _posed(person: Detection, before: _Pose, after: _Pose, angle: float) -> Detection:
-    """Somebody with the joints and the head between two poses that are an angle apart."""
+def _posed(person: Detection, before: _Pose, after: _Pose, angle: float, grid: tuple[int, int]) -> Detection:
+    """Somebody between two poses that are an angle apart. In case that is wrong, the straight way is covered too."""
     share = before.time / (before.time - after.time)
+    straight = before.keypoints + share * (with_sides_of(after.keypoints, before.keypoints) - before.keypoints)
+    straight[BODY.stop :] = 0
+    former = before.head + share * (after.head - before.head) if person.head is None else person.head
+    person = with_former_head(with_covered(person, straight, None, grid), former, grid)
     first, second = before.turned(share * angle, before.core), after.turned((share - 1) * angle, after.core)
     body = _bent_between(first.keypoints, with_sides_of(second.keypoints, first.keypoints), share)
     now = _Pose(0, body, first.head + share * (second.head - first.head))
