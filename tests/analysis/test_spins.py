@@ -80,7 +80,7 @@ def test_a_smoothed_somersault_does_not_shrink() -> None:
 @pytest.mark.parametrize(
     ("degrees", "gap"),
     [
-        (lambda index: 30 * max(0, index - 7), GAP),
+        (lambda index: 30 * min(index, 12), GAP),
         (lambda index: -20 * abs(index - 7), GAP),
         (lambda index: 7 * index, GAP),
         (lambda index: 15 * index - 110 * (index > 9), GAP),
@@ -89,7 +89,7 @@ def test_a_smoothed_somersault_does_not_shrink() -> None:
         (lambda index: 30 * index, range(8, 24)),
     ],
     ids=[
-        "still before",
+        "still after",
         "the other way before",
         "hardly turned",
         "a sway",
@@ -173,7 +173,7 @@ def test_a_face_that_was_found_is_not_replaced() -> None:
     assert bridged(keyframes, replace(keyframes[NOW].detections[0], head=face)).head is face
 
 
-@pytest.mark.parametrize(("degrees", "is_spike"), [(0, True), (75, False)], ids=["at rest", "in a spin"])
+@pytest.mark.parametrize(("degrees", "is_spike"), [(0, True), (110, False)], ids=["at rest", "in a spin"])
 def test_legs_that_go_round_with_the_trunk_are_no_spike(degrees: float, is_spike: bool) -> None:
     keyframes = film(lambda index: degrees * index, ())
     person = gymnast(degrees * NOW, 90)
