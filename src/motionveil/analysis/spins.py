@@ -97,10 +97,10 @@ def _bridged(person: Detection, keyframe: Keyframe, near: Sequence[Keyframe]) ->
     before, after = ([each for each in poses[::side] if side * each.time > 0] for side in (-1, 1))
     if not (before and after and (angle := _angle_across(before, after))):
         return person
+    if person.silhouette.sum() <= _WHOLE * np.median([each.silhouette.sum() for _, each in track]):
+        return person
     posed = _posed(person, before[0], after[0], angle, keyframe.grid)
-    is_whole = person.silhouette.sum() > _WHOLE * np.median([each.silhouette.sum() for _, each in track])
-    fits = person.is_assumed or share_beyond_bones(posed, range(1, FRINGE)) < _UNEXPLAINED
-    return posed if is_whole and fits else person
+    return posed if person.is_assumed or share_beyond_bones(posed, range(1, FRINGE)) < _UNEXPLAINED else person
 
 
 def _angle_across(before: Sequence[_Pose], after: Sequence[_Pose]) -> float:
@@ -111,9 +111,8 @@ def _angle_across(before: Sequence[_Pose], after: Sequence[_Pose]) -> float:
     rates, seconds = np.array([_rate_of(before), _rate_of(after)]), after[0].time - before[0].time
     way = float(np.sign(rates[0]))
     angle = way * turn_between(before[0].keypoints, after[0].keypoints) % (2 * np.pi)  # it may be the long way round
-    is_spin = (way * rates).min() > _SLOWEST and _ANGLES[0] < angle < min(
-        _ANGLES[1], _TUCK * abs(rates.mean()) * seconds
-    )
+    largest = min(_ANGLES[1], _TUCK * abs(rates.mean()) * seconds)
+    is_spin = (way * rates).min() > _SLOWEST and _ANGLES[0] < angle < largest
     return way * angle if is_spin and seconds < _GAP else 0.0
 
 
