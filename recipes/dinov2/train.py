@@ -33,12 +33,13 @@ from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.networks.probes import PROBES_PATH
 
 from ..encoder.data import IGNORE, PERSON, Photo, load_photos
-from .adverse import mixed_views
+from .adverse import adverse_view, mixed_views
 from .clutter import cluttered_views, cut_outs, room_view
 from .clutter_head import ClutterHead
 from .coco import Annotated, annotated_photos, as_photo
 from .contours import contour_views
 from .contours_head import ContoursHead
+from .everyday import entries, everyday_views, settled
 from .groups import group_views
 from .head import Head
 from .held import held_views
@@ -63,6 +64,7 @@ _FEWER_VIEWS = _VIEWS | {random_view: {"wild": 2, "street": 1, "indoor": 1, "emp
 _BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 12_000, 12_000, 20_000
 _POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held things and for joints
 _GROUPS, _REPLAYED = 5500, 300  # the same for owners, and the photographs of its first round that it sees again
+_EVERYDAY, _ADVERSE = 14_000, 2000  # views of COCO for the second opinion, and of what it must not forget
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -158,6 +160,31 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
 
+def fine_tune_clutter(photos: Sequence[Photo], empty: Sequence[Photo], root: Path, cache: Path) -> None:
+    """Go on training `ClutterHead`, with the everyday scenes of COCO. root: see `entries`."""
+    (first := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
+    (head := ClutterHead(len(OWNERS_TOKENS))).start_from(CLUTTER_PATH, head.meaning, head.parts, head.up)
+    views = everyday_views(entries(root, "val2017"), entries(root, "train2017"), range(_EVERYDAY))
+    cached = cache_views(views, OWNERS_TOKENS, cache / "everyday")
+    samples = [(tokens, settled(labels, _logits(first, head, tokens)), angle) for tokens, labels, angle in cached]
+    # Few people in COCO lie or tumble.
+    street = with_owners((each for each in photos if each.domain == "street"), cache / "who")
+    people = [*street, *(each for each in photos if each.domain == "wild")]
+    adverse = (adverse_view(people, empty, np.random.default_rng([5, seed])) for seed in range(_ADVERSE))
+    torch.manual_seed(0)
+    train(head.train(), [*samples, *cache_views(adverse, OWNERS_TOKENS, cache / "lying")], 3, 1.2e-3, Muon)
+    head.person.state_dict()["bias"] += _CAUTION
+    onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
+
+
+@torch.no_grad()
+def _logits(first: Head, second: ClutterHead, tokens: Tensor) -> Tensor:
+    """The mean logits (4h, 4w) of a person by two heads, for the tokens of a sample."""
+    batch = tokens.float().permute(2, 0, 1)[None]
+    both = first.eval()(batch[:, -CHANNELS * len(PEOPLE_TOKENS) :]), second.eval()(batch)
+    return torch.stack([cells[0, 0] for cells, _ in both]).mean(0)
+
+
 def fine_tune_owners(coco: Sequence[Photo], outlined: Sequence[Photo], empty: Sequence[Photo], cache: Path) -> None:
     """Go on training `OwnersHead`, with people who touch. coco: see `as_photo`. outlined: see `with_owners`."""
     street, old = [each for each in outlined if each.domain == "street"], outlined[:_REPLAYED]
@@ -215,7 +242,7 @@ def main() -> None:
     parser.add_argument(
         "--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, coco/, persons.json"
     )
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 55 GB")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 65 GB")
     parser.add_argument(
         "--only",
         choices=("people", "owners", "clutter", "held", "contours", "joints", "probes"),
@@ -252,6 +279,7 @@ def main() -> None:
         onnx.save(owners.graph(OWNERS_TOKENS), OWNERS_PATH)
     if arguments.only != "owners":
         train_clutter(corrected, empty, close_ups, arguments.out)
+        fine_tune_clutter(photos, empty, arguments.data, arguments.out)
     if arguments.only is None:
         train_contours(photos, empty, arguments.out)
     if arguments.only != "clutter":

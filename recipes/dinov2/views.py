@@ -39,9 +39,9 @@ def sharp_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generator
     is_pasted = photo.domain in ("street", "indoor") and random.random() < 0.4
     if is_pasted:
         angle = random.uniform(0, 2 * np.pi)
-    image, labels = _cropped(photo, size, angle, random, is_pasted=is_pasted)
+    image, labels = cropped(photo, size, angle, random, is_pasted=is_pasted)
     if is_pasted:
-        room, _ = _cropped(empty[int(random.integers(len(empty)))], size, 0.0, random)
+        room, _ = cropped(empty[int(random.integers(len(empty)))], size, 0.0, random)
         alpha = cv2.blur(is_person(labels).astype(np.float32), (2, 2))[..., None]
         image = (room + alpha * (image.astype(np.float32) - room)).astype(np.uint8)
         labels = np.where(is_person(labels), labels, 0).astype(np.uint8)
@@ -56,8 +56,8 @@ def blurred_view(photo: Photo, empty: Sequence[Photo], random: np.random.Generat
         random.choice(np.array([0, random.uniform(0, 2 * np.pi)]), p=[0.3, 0.7]),
     )
     rooms = [each for each in empty if each.name.startswith("nyu")] if random.random() < 0.7 else empty
-    room, _ = _cropped(rooms[int(random.integers(len(rooms)))], size, 0.0, random)
-    image, labels = _cropped(photo, size, angle, random, is_pasted=True)
+    room, _ = cropped(rooms[int(random.integers(len(rooms)))], size, 0.0, random)
+    image, labels = cropped(photo, size, angle, random, is_pasted=True)
     scale = random.uniform(0.55, 1)
     matrix = np.column_stack([np.diag(scale * random.uniform(0.75, 1, 2)), (1 - scale) * random.random(2) * size])
     image, labels = cv2.warpAffine(image, matrix, size), cv2.warpAffine(labels, matrix, size, flags=cv2.INTER_NEAREST)
@@ -107,7 +107,7 @@ def coarse(image: np.ndarray, factor: float) -> np.ndarray:
     )
 
 
-def _cropped(
+def cropped(
     photo: Photo, size: tuple[int, int], angle: float, random: np.random.Generator, *, is_pasted: bool = False
 ) -> tuple[np.ndarray, np.ndarray]:
     """A turned window of (width, height): most of the photograph, or a close-up of a part of somebody."""

@@ -24,6 +24,7 @@ HELD_PATH = ASSETS / "dinov2_held.onnx"  # the things that people hold, from `PE
 FINE_CELLS = 8  # along a patch, in the outlines of things and of one person
 CONTOUR_PIXELS, CONTOUR_CELLS = 9 * PATCH, 9 * FINE_CELLS  # along a side of the crop of a person, and of its masks
 JOINT_PIXELS, JOINT_CELLS, _HEATMAPS = 11 * PATCH, 11 * 4, 8  # the same for joints, and their kinds
+_CLUTTER = 0.75  # weight of the second opinion, which has learnt from far more photographs
 _HARMLESS, _HARMFUL = 1.0, 0.5  # logits by which it is to take some background for a thing, and some of a person
 
 
@@ -112,7 +113,7 @@ class PersonClassifier:
     def _maps(self, tokens: tuple[Any, ...]) -> PersonMaps:
         logits, up = (each[0] for each in self._head(*tokens[-len(PEOPLE_TOKENS) :]))
         # The two heads err in different places. With the other outputs of the second, those who lie lose their heads.
-        person = (logits[..., 0] + self._clutter(*tokens)[0][0, ..., 0]) / 2
+        person = (1 - _CLUTTER) * logits[..., 0] + _CLUTTER * self._clutter(*tokens)[0][0, ..., 0]
         odds = np.exp(np.dstack([person, logits[..., 1:]]).clip(-30, 30))
         parts = np.asarray(odds[..., 1:] / odds[..., 1:].sum(2, keepdims=True), np.float32)
         return PersonMaps(odds[..., 0] / (1 + odds[..., 0]), parts, imaging.resize_map(up, (len(odds), odds.shape[1])))
