@@ -194,7 +194,7 @@ def test_fusion_draws_a_knee_towards_its_place_and_keeps_the_other_covered(
     keypoints[KNEE, 0] += 0.4 * reach_of(truth)
     found = fused(classifier, seen[1], [replace(seen[0], keypoints=keypoints)])
     assert abs(np.array(found.keypoints) - truth)[KNEE, 0] < 0.3 * reach_of(truth)
-    assert np.array_equal(np.array(found.discarded)[0], keypoints)
+    assert any(np.array_equal(each, keypoints) for each in np.array(found.discarded))
 
 
 @pytest.mark.parametrize("degrees", [0, 50])

@@ -252,16 +252,16 @@ class PeopleFinder:
         """The boxes in which somebody distant may lie in full view, and their turns.
 
         The segmenter knows only those who are upright, and they are too small for DINOv2 to tell it how to turn.
+        An uncertain find that lies in such a box does not end the search, as it is often only their legs.
         """
         rows, columns = grid = grid_of(*frame.shape[:2])
         side, hints = min(self.side * 3 // 2, round(_MAX_ZOOM * min(frame.shape[:2]))), []
-        covered = union(found, grid)
         for turn in (1, 3):
             for *corners, score in self.segmenter(np.ascontiguousarray(np.rot90(frame, turn)), _LYING, side).boxes:
                 x0, y0, x1, y1 = np.rint(np.multiply(corners, rows / len(frame))).astype(int).tolist()
                 box = (columns - y1, x0, columns - y0, x1) if turn == 1 else (y0, rows - x1, y1, rows - x0)
                 is_inside = min(*box[:2], columns - box[2], rows - box[3]) > NOISE  # things at the edge mislead
-                if is_inside and 0 < x1 - x0 < y1 - y0 < _FAR * min(grid) and covered[slices(box)].mean() < _FREE:
+                if is_inside and 0 < x1 - x0 < y1 - y0 < _FAR * min(grid) and _is_free(box, found):
                     hints.append((score, box, turn))
         return [(box, turn) for _, box, turn in sorted(hints, reverse=True)[:_HINTS]]
 
@@ -305,6 +305,12 @@ class PeopleFinder:
 def _within(people: Iterable[Detection], box: Box) -> list[Detection]:
     """Those of whom at least a third is in a box."""
     return [each for each in people if 3 * np.count_nonzero(each.within(box)) >= np.count_nonzero(each.cells)]
+
+
+def _is_free(box: Box, found: Sequence[Detection]) -> bool:
+    """Whether nobody is in a box, apart from those who are uncertain and lie."""
+    others = [each for each in found if each.score >= _SURE or each.cells.shape[0] >= each.cells.shape[1]]
+    return not others or float(np.any([each.within(box) for each in others], 0).mean()) < _FREE
 
 
 def _tiles(length: int, most: float) -> list[slice]:
