@@ -84,7 +84,7 @@ def _interest(entry: Entry) -> int:
     """How often a photograph is drawn. Those who stand in full view are found anyway."""
     if len(entry.people) >= _CROWD or (lengths := _lengths(entry)).max(initial=0) < _LARGE:
         return 0
-    largest = entry.people[lengths.prod(1).argmax()]
+    largest = entry.people[int(lengths.prod(1).argmax())]
     left, top, right, bottom = largest.box
     return 1 + 2 * (right - left > bottom - top) + 2 * bool((largest.joints[:, 2] == 2).sum() < 10)
 
