@@ -252,7 +252,7 @@ class PeopleFinder:
         """The boxes in which somebody distant may lie in full view, and their turns.
 
         The segmenter knows only those who are upright, and they are too small for DINOv2 to tell it how to turn.
-        An uncertain find that lies in such a box does not end the search, as it is often only their legs.
+        A wide, uncertain find in such a box does not end the search, as it is often only their legs.
         """
         rows, columns = grid = grid_of(*frame.shape[:2])
         side, hints = min(self.side * 3 // 2, round(_MAX_ZOOM * min(frame.shape[:2]))), []
@@ -308,7 +308,7 @@ def _within(people: Iterable[Detection], box: Box) -> list[Detection]:
 
 
 def _is_free(box: Box, found: Sequence[Detection]) -> bool:
-    """Whether nobody is in a box, apart from those who are uncertain and lie."""
+    """Whether nobody is in a box, apart from uncertain finds that are wider than tall."""
     others = [each for each in found if each.score >= _SURE or each.cells.shape[0] >= each.cells.shape[1]]
     return not others or float(np.any([each.within(box) for each in others], 0).mean()) < _FREE
 
