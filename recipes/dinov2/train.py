@@ -27,6 +27,7 @@ from motionveil.networks.dinov2 import (
     OWNERS_TOKENS,
     PEOPLE_TOKENS,
     TRUNK_PATH,
+    PersonClassifier,
 )
 from motionveil.networks.engine import FileSource, load_network
 from motionveil.networks.landmarks import LandmarkEstimator
@@ -47,6 +48,7 @@ from .held_head import HeldHead
 from .joints.head import JointsHead
 from .joints.teacher import annotated_bodies, bodies_in
 from .joints.views import joint_views
+from .lookalikes import confusing, lookalike_views, things_in
 from .muon import Muon
 from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
 from .owners_head import OwnersHead
@@ -65,6 +67,10 @@ _BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 12_000, 12
 _POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held things and for joints
 _GROUPS, _REPLAYED = 5500, 300  # the same for owners, and the photographs of its first round that it sees again
 _EVERYDAY, _ADVERSE = 14_000, 2000  # views of COCO for the second opinion, and of what it must not forget
+_LOOKALIKES, _REPEATED = (
+    27_000,
+    6000,
+)  # close looks to choose from for its last round, and the everyday views that it sees again
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -83,7 +89,7 @@ def people_views(photos: Sequence[Photo], empty: Sequence[Photo], *, fewer: bool
 
 def cache_views(views: Iterable[View], names: tuple[str, ...], folder: Path) -> Iterator[Sample]:
     """Yield each view with the tokens of these names, mapped from a file that is written unless it is there."""
-    trunk = load_network(FileSource(TRUNK_PATH, names, dynamic=True))
+    trunk = load_network(FileSource(TRUNK_PATH, names, dynamic=True, allows_bf16=True))
     folder.mkdir(parents=True, exist_ok=True)
     for index, view in enumerate(tqdm(views, "tokens")):
         if not (path := folder / f"{index}.pt").exists():
@@ -161,18 +167,26 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
 
 
 def fine_tune_clutter(photos: Sequence[Photo], empty: Sequence[Photo], root: Path, cache: Path) -> None:
-    """Go on training `ClutterHead`, with the everyday scenes of COCO. root: see `entries`."""
-    (first := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
-    (head := ClutterHead(len(OWNERS_TOKENS))).start_from(CLUTTER_PATH, head.meaning, head.parts, head.up)
-    views = everyday_views(entries(root, "val2017"), entries(root, "train2017"), range(_EVERYDAY))
-    cached = cache_views(views, OWNERS_TOKENS, cache / "everyday")
-    samples = [(tokens, settled(labels, _logits(first, head, tokens)), angle) for tokens, labels, angle in cached]
+    """Go on training `ClutterHead` with COCO: on everyday scenes, and then on close looks. root: see `entries`."""
+    outlined, boxed = entries(root, "val2017"), entries(root, "train2017")
+    everyday = [*cache_views(everyday_views(outlined, boxed, range(_EVERYDAY)), OWNERS_TOKENS, cache / "everyday")]
     # Few people in COCO lie or tumble.
     street = with_owners((each for each in photos if each.domain == "street"), cache / "who")
     people = [*street, *(each for each in photos if each.domain == "wild")]
-    adverse = (adverse_view(people, empty, np.random.default_rng([5, seed])) for seed in range(_ADVERSE))
+    views = (adverse_view(people, empty, np.random.default_rng([5, seed])) for seed in range(_ADVERSE))
+    adverse = [*cache_views(views, OWNERS_TOKENS, cache / "lying")]
+    _fine_tune_clutter(everyday, adverse, 1.2e-3)
+    close = confusing(lookalike_views(outlined, boxed, things_in(root, boxed), range(_LOOKALIKES)), PersonClassifier())
+    _fine_tune_clutter([*everyday[:_REPEATED], *cache_views(close, OWNERS_TOKENS, cache / "lookalikes")], adverse, 8e-4)
+
+
+def _fine_tune_clutter(rough: Sequence[Sample], exact: Sequence[Sample], rate: float) -> None:
+    """One round of `fine_tune_clutter`. rough: samples whose labels have yet to be `settled`."""
+    (first := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
+    (head := ClutterHead(len(OWNERS_TOKENS))).start_from(CLUTTER_PATH, head.meaning, head.parts, head.up)
+    samples = [(tokens, settled(labels, _logits(first, head, tokens)), angle) for tokens, labels, angle in rough]
     torch.manual_seed(0)
-    train(head.train(), [*samples, *cache_views(adverse, OWNERS_TOKENS, cache / "lying")], 3, 1.2e-3, Muon)
+    train(head.train(), [*samples, *exact], 3, rate, Muon)
     head.person.state_dict()["bias"] += _CAUTION
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
@@ -240,7 +254,10 @@ def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], annotated: Seq
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, coco/, persons.json"
+        "--data",
+        type=Path,
+        required=True,
+        help="with parts/, parts_indoor/, wild/, persons.json, coco/ (see lookalikes)",
     )
     parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 65 GB")
     parser.add_argument(

@@ -2,10 +2,10 @@
 
 import json
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -46,14 +46,19 @@ class Annotation(NamedTuple):
         return slice(y0, y1 + 2), slice(x0, x1 + 2)
 
 
+def annotation_of(record: Mapping[str, Any], *, is_outlined: bool = True) -> Annotation:
+    """A record of a file of keypoints. is_outlined: whether to read its polygons."""
+    (x, y, width, height), is_crowd = record["bbox"], bool(record["iscrowd"])
+    joints = np.array(record["keypoints"], np.float32).reshape(17, 3)
+    polygons = record["segmentation"] if is_outlined and not is_crowd else []
+    return Annotation((x, y, x + width, y + height), joints, polygons, is_crowd)
+
+
 def annotations_by_photo(folder: Path) -> dict[str, list[Annotation]]:
     """The annotations of all photographs with people, by file stem."""
     found = defaultdict[str, list[Annotation]](list)
     for each in json.loads((folder / "person_keypoints_val2017.json").read_text(encoding="utf-8"))["annotations"]:
-        x, y, width, height = each["bbox"]
-        joints, is_crowd = np.array(each["keypoints"], np.float32).reshape(17, 3), bool(each["iscrowd"])
-        polygons = [] if is_crowd else each["segmentation"]
-        found[f"{each['image_id']:012d}"].append(Annotation((x, y, x + width, y + height), joints, polygons, is_crowd))
+        found[f"{each['image_id']:012d}"].append(annotation_of(each))
     return dict(found)
 
 
