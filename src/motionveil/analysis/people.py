@@ -261,7 +261,7 @@ class PeopleFinder:
                 x0, y0, x1, y1 = np.rint(np.multiply(corners, rows / len(frame))).astype(int).tolist()
                 box = (columns - y1, x0, columns - y0, x1) if turn == 1 else (y0, rows - x1, y1, rows - x0)
                 is_inside = min(*box[:2], columns - box[2], rows - box[3]) > NOISE  # things at the edge mislead
-                if is_inside and 0 < x1 - x0 < y1 - y0 < _FAR * min(grid) and _is_free(box, found):
+                if is_inside and 0 < x1 - x0 < y1 - y0 < _FAR * min(grid) and _is_free(box, found, grid):
                     hints.append((score, box, turn))
         return [(box, turn) for _, box, turn in sorted(hints, reverse=True)[:_HINTS]]
 
@@ -307,9 +307,9 @@ def _within(people: Iterable[Detection], box: Box) -> list[Detection]:
     return [each for each in people if 3 * np.count_nonzero(each.within(box)) >= np.count_nonzero(each.cells)]
 
 
-def _is_free(box: Box, found: Sequence[Detection]) -> bool:
-    """Whether nobody is in a box, apart from uncertain finds that are wider than tall."""
-    others = [each for each in found if each.score >= _SURE or each.cells.shape[0] >= each.cells.shape[1]]
+def _is_free(box: Box, found: Sequence[Detection], grid: tuple[int, int]) -> bool:
+    """Whether nobody is in a box, apart from uncertain finds in full view that are wider than tall."""
+    others = [x for x in found if x.score >= _SURE or x.cells.shape[0] >= x.cells.shape[1] or is_cut_off(x, grid)]
     return not others or float(np.any([each.within(box) for each in others], 0).mean()) < _FREE
 
 
