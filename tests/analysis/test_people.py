@@ -13,10 +13,10 @@ from motionveil._core.types import UInt8Array
 from motionveil.analysis.analyser import Analyser
 from motionveil.analysis.instances import modes_of
 from motionveil.analysis.landmarks import Finder, with_landmarks
-from motionveil.analysis.people import PeopleFinder
+from motionveil.analysis.people import PeopleFinder, _is_free
 from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.scene.keypoints import VISIBLE, WRIST, Head
-from motionveil.scene.scene import HEAD, grid_of, union
+from motionveil.scene.scene import HEAD, Detection, grid_of, union
 
 pytestmark = pytest.mark.data
 
@@ -174,3 +174,11 @@ def test_the_wheels_of_a_passing_car_are_no_people(finder: PeopleFinder, data_di
     frame = frames_at(data_dir / "judge" / "clips" / "pexels_seg.mp4", [69])[69]
     people, _ = finder.find(frame, [(158, 202, 174, 218)])
     assert not union(people, grid_of(*frame.shape[:2]))[195:225, 150:180].any()
+
+
+@pytest.mark.parametrize(("top", "score", "is_free"), [(10, 0.4, True), (10, 0.9, False), (0, 0.4, False)])
+def test_only_an_uncertain_find_in_full_view_may_be_the_legs_of_somebody_who_lies(
+    top: int, score: float, is_free: bool
+) -> None:
+    found = Detection(20, top, np.ones((20, 40), np.uint8), score)
+    assert _is_free((20, 5, 90, 30), [found], (100, 100)) == is_free
