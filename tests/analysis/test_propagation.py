@@ -101,17 +101,8 @@ def test_fingers_that_lie_on_both_stay_covered() -> None:
 @pytest.mark.parametrize(("misses", "count"), [(1, 1), (9, 1), (12, 0)])
 def test_somebody_who_is_missed_is_followed_for_two_seconds(misses: int, count: int) -> None:
     missed: View = [], [(person(50), RED)]
-    found = followed([clear((person(50), RED)), *[missed] * misses], probability=0.2)
+    found = followed([clear((person(50), RED)), *[missed] * misses], probability=0)
     assert [(each.track, iou(mask_of(each), mask_of(person(50)))) for each in found] == [(1, 1)] * count
-
-
-def test_a_mask_in_which_dinov2_sees_nobody_gets_no_figure_but_the_same_cover() -> None:
-    views: list[View] = [clear((person(50), RED)), *(([], [(person(left), RED)]) for left in (52, 54, 56))]
-    (somebody,), (thing,) = (followed(views, probability=each) for each in (0.2, 0.05))
-    assert somebody.silhouette.any()
-    assert not thing.silhouette.any()
-    assert np.array_equal(union([thing], GRID), union([somebody], GRID))
-    assert followed(views[:2], probability=0.05)[0].former_head is not None
 
 
 @pytest.mark.parametrize("quality", [0.2, 0.5])

@@ -54,7 +54,6 @@ _FAIR, _GOOD = 0.4, 0.6  # qualities of a mask, see `_credible`
 _AGREED, _SAME = 0.8, 0.5  # IoU from which a detection bears a mask out, and from which two masks show one person
 _RIM = 0.03  # by which two outlines differ, relative to the root of their area
 _PATCHES, _POSSIBLE = 144, 0.4  # of the look that names new cells, and their least probability of a person
-_NOBODY = 0.1  # mean probability of a person below which a mask shows a thing
 Classifier = Callable[[UInt8Array, int], PersonMaps]  # see `PersonClassifier`
 _Memory = Callable[[], Float32Array]  # most are never needed, so they are computed on first use
 
@@ -88,7 +87,6 @@ class _Frame:
     def __init__(self, finder: Finder, network: MaskTracker, classifier: Classifier) -> None:
         self.finder, self._network, self._classifier = finder, network, classifier
         self._features: dict[Box, Features] = {}
-        self._opinions: dict[Box, Opinion] = {}
 
     def find(self, followed: _Followed) -> _Found:
         window, logits = self.window(followed.person, followed.length), np.zeros(self.finder.grid, np.float32)
@@ -102,13 +100,10 @@ class _Frame:
 
     def parts(self, window: Box, likely: Mask) -> UInt8Array:
         """The parts (rows, columns) in a window: of cells that are likely to show a person, or do so to DINOv2."""
-        parts, inside, opinion = np.zeros(self.finder.grid, np.uint8), slices(window), self._opinion(window)
+        parts, inside = np.zeros(self.finder.grid, np.uint8), slices(window)
+        opinion = Opinion.of(self._classifier(self._crop(window), _PATCHES), parts[inside].shape)
         parts[inside] = opinion.parts * (likely[inside] | (opinion.person >= _POSSIBLE))
         return parts
-
-    def is_thing(self, found: _Found) -> bool:
-        """Whether DINOv2 sees nobody in a mask. It may have slipped from somebody to a pole that they passed."""
-        return bool(self._opinion(found.window).person[found.mask[slices(found.window)]].mean() < _NOBODY)
 
     def window(self, person: Detection, least: int) -> Box:
         """The part within the frame of a square around somebody, who is taken to be at least so long."""
@@ -122,12 +117,6 @@ class _Frame:
         if window not in self._features:
             self._features[window] = self._network.encode(self._crop(window))
         return self._features[window]
-
-    def _opinion(self, window: Box) -> Opinion:
-        if window not in self._opinions:
-            shape = window[3] - window[1], window[2] - window[0]
-            self._opinions[window] = Opinion.of(self._classifier(self._crop(window), _PATCHES), shape)
-        return self._opinions[window]
 
     def _crop(self, window: Box) -> UInt8Array:
         left, top, right, bottom = (round(self.finder.scale * each) for each in window)
@@ -164,10 +153,7 @@ class Propagation:
         usual = {key: each.person.colours for key, each in self._followed.items() if key in found}
         learnt = tuple(replace(each, colours=usual.get(each.track, each.colours)) for each in result)
         self._tracker(replace(keyframe, detections=learnt))
-        # A thing gets no figure. It is still covered and followed, as DINOv2 misses some people.
-        apart = (key for key in people if key not in seen and not _host_of(found[key].mask, seen.values()))
-        things = {people[key] for key in apart if frame.is_thing(found[key])}
-        return replace(keyframe, detections=tuple(each.as_fringe() if each in things else each for each in result))
+        return replace(keyframe, detections=result)
 
     def _trial(self, keyframe: Keyframe, found: Mapping[int, _Found]) -> tuple[Keyframe, dict[int, Detection]]:
         """A tracked keyframe, and its people by track. The tracks go on from the final result, not from this."""
