@@ -26,13 +26,8 @@ _SMALL = (
     "potted plant", "stop sign", "suitcase", "toilet", "traffic light", "umbrella", "vase", "wine glass",
 )  # fmt: skip
 _LARGE = "bed", "bench", "chair", "couch"
-_SHARES = (
-    0.42,
-    0.18,
-    0.14,
-    0.16,
-    0.1,
-)  # of views of small things, of people with boxes and with polygons, and large ones
+# Of views of small things, small people with boxes and with polygons, large things, and wide people.
+_SHARES = 0.42, 0.18, 0.14, 0.16, 0.1
 _CLOSE, _TURNED = 9, 14  # patches along a side of the two looks
 _LEAST, _LONG = 0.06, 0.4  # least lengths of what gets a close look, and a turned one, relative to the photograph
 _CONFUSING, _EASY = 0.15, 12  # probability of a person from which a thing is worth learning; of the others, one in this

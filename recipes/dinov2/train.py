@@ -67,10 +67,7 @@ _BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 12_000, 12
 _POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held things and for joints
 _GROUPS, _REPLAYED = 5500, 300  # the same for owners, and the photographs of its first round that it sees again
 _EVERYDAY, _ADVERSE = 14_000, 2000  # views of COCO for the second opinion, and of what it must not forget
-_LOOKALIKES, _REPEATED = (
-    27_000,
-    6000,
-)  # close looks to choose from for its last round, and the everyday views that it sees again
+_LOOKALIKES, _REPEATED = 27_000, 6000  # for its last round: close looks to choose from, and everyday views again
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -259,7 +256,7 @@ def main() -> None:
         required=True,
         help="with parts/, parts_indoor/, wild/, persons.json, coco/ (see lookalikes)",
     )
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 65 GB")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, about 80 GB")
     parser.add_argument(
         "--only",
         choices=("people", "owners", "clutter", "held", "contours", "joints", "probes"),
