@@ -68,6 +68,7 @@ _POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held thi
 _GROUPS, _REPLAYED = 5500, 300  # the same for owners, and the photographs of its first round that it sees again
 _EVERYDAY, _ADVERSE = 14_000, 2000  # views of COCO for the second opinion, and of what it must not forget
 _LOOKALIKES, _REPEATED = 27_000, 6000  # for its last round: close looks to choose from, and everyday views again
+_STEP = 0.3  # of that round; with more, it takes somebody small on a bed for bedding
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -174,17 +175,23 @@ def fine_tune_clutter(photos: Sequence[Photo], empty: Sequence[Photo], root: Pat
     adverse = [*cache_views(views, OWNERS_TOKENS, cache / "lying")]
     _fine_tune_clutter(everyday, adverse, 1.2e-3)
     close = confusing(lookalike_views(outlined, boxed, things_in(root, boxed), range(_LOOKALIKES)), PersonClassifier())
-    _fine_tune_clutter([*everyday[:_REPEATED], *cache_views(close, OWNERS_TOKENS, cache / "lookalikes")], adverse, 8e-4)
+    samples = [*everyday[:_REPEATED], *cache_views(close, OWNERS_TOKENS, cache / "lookalikes")]
+    _fine_tune_clutter(samples, adverse, 8e-4, _STEP)
 
 
-def _fine_tune_clutter(rough: Sequence[Sample], exact: Sequence[Sample], rate: float) -> None:
-    """One round of `fine_tune_clutter`. rough: samples whose labels have yet to be `settled`."""
+def _fine_tune_clutter(rough: Sequence[Sample], exact: Sequence[Sample], rate: float, step: float = 1.0) -> None:
+    """One round of `fine_tune_clutter`. rough: samples whose labels have yet to be `settled`.
+
+    step: the share of the way from the old weights to the new ones that is kept (Wortsman et al., CVPR 2022).
+    """
     (first := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
     (head := ClutterHead(len(OWNERS_TOKENS))).start_from(CLUTTER_PATH, head.meaning, head.parts, head.up)
     samples = [(tokens, settled(labels, _logits(first, head, tokens)), angle) for tokens, labels, angle in rough]
+    old = {name: each.clone() for name, each in head.state_dict().items()}
     torch.manual_seed(0)
     train(head.train(), [*samples, *exact], 3, rate, Muon)
     head.person.state_dict()["bias"] += _CAUTION
+    head.load_state_dict({name: old[name].lerp(each, step) for name, each in head.state_dict().items()})
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
 

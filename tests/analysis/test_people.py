@@ -53,6 +53,17 @@ def test_a_man_on_a_bed_is_covered_in_grey(finder: PeopleFinder, data_dir: Path)
     assert found[~man].mean() < 0.12
 
 
+def test_a_man_on_a_bed_is_mostly_covered_from_across_a_ward(finder: PeopleFinder, data_dir: Path) -> None:
+    """Single views are borderline. But a network that has learnt too many empty beds misses nearly all of them."""
+    frame, man = labelled(data_dir, "clips/lying_on_bed.mp4", 72)
+    grey, size, covered = np.dstack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)] * 3), frame.shape[1::-1], 0
+    for image, degrees, scale in (grey, 0, 0.6), (frame, 0, 0.45), (frame, -25, 0.7), (grey, 90, 0.7), (grey, -15, 0.5):
+        matrix = cv2.getRotationMatrix2D((size[0] / 2, size[1] * 0.6), degrees, scale)
+        found = found_in(finder, np.asarray(cv2.warpAffine(image, matrix, size, borderMode=cv2.BORDER_REPLICATE)))
+        covered += found[cv2.warpAffine(man.view(np.uint8), matrix, size) > 0].mean() > 0.75
+    assert covered >= 3
+
+
 @pytest.mark.parametrize("side", [1, -1])
 def test_somebody_who_lies_far_away_is_covered(finder: PeopleFinder, data_dir: Path, side: int) -> None:
     path = data_dir / "wild/people/imagenet_people/n03792782_mountain_bike.jpg"
