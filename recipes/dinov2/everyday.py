@@ -26,13 +26,9 @@ from .views import View, coarse, cropped, degraded, on_cells, streaked
 
 FIRST_BOX = 100
 """The label of the cells in the first box of a photograph that may or may not show its person, see `settled`."""
-THING = FIRST_BOX - 1
-"""The label of cells that show nobody, whatever a network says."""
-CROWD = 11
-"""The number of people in a photograph from which annotators may stop."""
 _GRIDS = (10, 18), (12, 16), (14, 14), (16, 12)  # rows and columns of patches
 _SHARES = 0.38, 0.47, 0.15  # of views with polygons, with boxes, and without people
-_LARGE = 0.25  # least length of somebody, relative to the frame
+_LARGE, _CROWD = 0.25, 11  # least length of somebody relative to the frame; people from whom annotators may stop
 _BONES = (0, 0), (5, 6), (5, 7), (7, 9), (6, 8), (8, 10), (5, 11), (6, 12), (11, 13), (13, 15), (12, 14), (14, 16)
 _CORE = 0.25  # share of a box that its person fills at least
 _OVERLOOKED, _CLEAR = 1.5, 2.0  # logits from which somebody may lack a box, and from which a cell in one is certain
@@ -83,7 +79,7 @@ def _lengths(entry: Entry) -> np.ndarray:
 
 def _interest(entry: Entry) -> int:
     """How often a photograph is drawn. Those who stand in full view are found anyway."""
-    if len(entry.people) >= CROWD or (lengths := _lengths(entry)).max(initial=0) < _LARGE:
+    if len(entry.people) >= _CROWD or (lengths := _lengths(entry)).max(initial=0) < _LARGE:
         return 0
     largest = entry.people[int(lengths.prod(1).argmax())]
     left, top, right, bottom = largest.box
@@ -112,8 +108,7 @@ def settled(labels: Tensor, logits: Tensor) -> Tensor:
     """Labels (h, w) of only 0, `PERSON` and `IGNORE`, given the logits (h, w) of a person by an earlier network.
 
     In each box, the likeliest cells are a person however unlikely they are. Other cells in it or beside it are ignored
-    unless that network is sure. So is background that it takes for somebody, as annotators overlook people,
-    unless it is a `THING`.
+    unless that network is sure. So is background that it takes for somebody, as annotators overlook people.
     """
     is_boxed = (labels >= FIRST_BOX) & (labels != IGNORE)
     is_near = functional.max_pool2d(is_boxed.float()[None], 3, 1, 1)[0] > 0
@@ -123,4 +118,4 @@ def settled(labels: Tensor, logits: Tensor) -> Tensor:
         least = logits[inside].quantile(1 - _CORE).clamp(max=_CLEAR)
         is_cut = inside[[0, -1]].any() | inside[:, [0, -1]].any()  # they may be in the part that is out of view
         result[inside & (logits >= torch.where(is_cut, _CLEAR, least))] = PERSON
-    return result.masked_fill(labels == THING, 0)
+    return result

@@ -27,7 +27,6 @@ from motionveil.networks.dinov2 import (
     OWNERS_TOKENS,
     PEOPLE_TOKENS,
     TRUNK_PATH,
-    PersonClassifier,
 )
 from motionveil.networks.engine import FileSource, load_network
 from motionveil.networks.landmarks import LandmarkEstimator
@@ -48,7 +47,6 @@ from .held_head import HeldHead
 from .joints.head import JointsHead
 from .joints.teacher import annotated_bodies, bodies_in
 from .joints.views import joint_views
-from .lookalikes import confusing, lookalike_views, things_in
 from .muon import Muon
 from .owners import chosen_photos, owners_views, things_views, with_outlines, with_owners
 from .owners_head import OwnersHead
@@ -67,8 +65,6 @@ _BATCH, _ROOMS, _MIXED, _HELD, _CONTOURS, _JOINTS = 16, 2000, 14_000, 12_000, 12
 _POOR, _ANNOTATED = 4500, 10_000  # views for fine-tuning the heads for held things and for joints
 _GROUPS, _REPLAYED = 5500, 300  # the same for owners, and the photographs of its first round that it sees again
 _EVERYDAY, _ADVERSE = 14_000, 2000  # views of COCO for the second opinion, and of what it must not forget
-_LOOKALIKES, _REPEATED = 27_000, 6000  # for its last round: close looks to choose from, and everyday views again
-_STEP = 0.3  # of that round; with more, it takes somebody small on a bed for bedding
 _CAUTION = 0.4  # added to the logit of a person, as one who is missed costs more than a false alarm
 Sample = tuple[Tensor, Tensor, Tensor]  # tokens (h, w, C), labels (4h, 4w), and the angle
 
@@ -87,7 +83,7 @@ def people_views(photos: Sequence[Photo], empty: Sequence[Photo], *, fewer: bool
 
 def cache_views(views: Iterable[View], names: tuple[str, ...], folder: Path) -> Iterator[Sample]:
     """Yield each view with the tokens of these names, mapped from a file that is written unless it is there."""
-    trunk = load_network(FileSource(TRUNK_PATH, names, dynamic=True, allows_bf16=True))
+    trunk = load_network(FileSource(TRUNK_PATH, names, dynamic=True))
     folder.mkdir(parents=True, exist_ok=True)
     for index, view in enumerate(tqdm(views, "tokens")):
         if not (path := folder / f"{index}.pt").exists():
@@ -165,33 +161,19 @@ def train_clutter(photos: Sequence[Photo], empty: Sequence[Photo], close_ups: Se
 
 
 def fine_tune_clutter(photos: Sequence[Photo], empty: Sequence[Photo], root: Path, cache: Path) -> None:
-    """Go on training `ClutterHead` with COCO: on everyday scenes, and then on close looks. root: see `entries`."""
-    outlined, boxed = entries(root, "val2017"), entries(root, "train2017")
-    everyday = [*cache_views(everyday_views(outlined, boxed, range(_EVERYDAY)), OWNERS_TOKENS, cache / "everyday")]
+    """Go on training `ClutterHead`, with the everyday scenes of COCO. root: see `entries`."""
+    (first := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
+    (head := ClutterHead(len(OWNERS_TOKENS))).start_from(CLUTTER_PATH, head.meaning, head.parts, head.up)
+    views = everyday_views(entries(root, "val2017"), entries(root, "train2017"), range(_EVERYDAY))
+    cached = cache_views(views, OWNERS_TOKENS, cache / "everyday")
+    samples = [(tokens, settled(labels, _logits(first, head, tokens)), angle) for tokens, labels, angle in cached]
     # Few people in COCO lie or tumble.
     street = with_owners((each for each in photos if each.domain == "street"), cache / "who")
     people = [*street, *(each for each in photos if each.domain == "wild")]
-    views = (adverse_view(people, empty, np.random.default_rng([5, seed])) for seed in range(_ADVERSE))
-    adverse = [*cache_views(views, OWNERS_TOKENS, cache / "lying")]
-    _fine_tune_clutter(everyday, adverse, 1.2e-3)
-    close = confusing(lookalike_views(outlined, boxed, things_in(root, boxed), range(_LOOKALIKES)), PersonClassifier())
-    samples = [*everyday[:_REPEATED], *cache_views(close, OWNERS_TOKENS, cache / "lookalikes")]
-    _fine_tune_clutter(samples, adverse, 8e-4, _STEP)
-
-
-def _fine_tune_clutter(rough: Sequence[Sample], exact: Sequence[Sample], rate: float, step: float = 1.0) -> None:
-    """One round of `fine_tune_clutter`. rough: samples whose labels have yet to be `settled`.
-
-    step: the share of the way from the old weights to the new ones that is kept (Wortsman et al., CVPR 2022).
-    """
-    (first := Head(len(PEOPLE_TOKENS))).start_from(HEAD_PATH)
-    (head := ClutterHead(len(OWNERS_TOKENS))).start_from(CLUTTER_PATH, head.meaning, head.parts, head.up)
-    samples = [(tokens, settled(labels, _logits(first, head, tokens)), angle) for tokens, labels, angle in rough]
-    old = {name: each.clone() for name, each in head.state_dict().items()}
+    adverse = (adverse_view(people, empty, np.random.default_rng([5, seed])) for seed in range(_ADVERSE))
     torch.manual_seed(0)
-    train(head.train(), [*samples, *exact], 3, rate, Muon)
+    train(head.train(), [*samples, *cache_views(adverse, OWNERS_TOKENS, cache / "lying")], 3, 1.2e-3, Muon)
     head.person.state_dict()["bias"] += _CAUTION
-    head.load_state_dict({name: old[name].lerp(each, step) for name, each in head.state_dict().items()})
     onnx.save(head.graph(OWNERS_TOKENS), CLUTTER_PATH)
 
 
@@ -258,12 +240,9 @@ def train_joints(photos: Sequence[Photo], empty: Sequence[Photo], annotated: Seq
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "--data",
-        type=Path,
-        required=True,
-        help="with parts/, parts_indoor/, wild/, persons.json, coco/ (see lookalikes)",
+        "--data", type=Path, required=True, help="with parts/, parts_indoor/, wild/, coco/, persons.json"
     )
-    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, about 80 GB")
+    parser.add_argument("--out", type=Path, default=Path("build/dinov2"), help="for the cached tokens, 65 GB")
     parser.add_argument(
         "--only",
         choices=("people", "owners", "clutter", "held", "contours", "joints", "probes"),
