@@ -81,6 +81,13 @@ def test_margins_that_players_crop_are_not_read(tmp_path: Path, suffix: str, hid
         assert_all_are(frames, shown)
 
 
+def test_margins_are_read_without_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If its level changes while another thread decodes or encodes, PyAV can crash."""
+    film = with_clean_aperture(make_film(tmp_path / "a.mp4", np.stack([picture()])), (0, 24, 0, 0))
+    monkeypatch.delattr(av.logging, "set_level")
+    assert_all_are(read(film)[0], picture()[:, :24])
+
+
 def test_margins_belong_to_the_stored_picture(tmp_path: Path) -> None:
     film = make_film(tmp_path / "a.mp4", np.stack([picture()] * 2), rotation=(90, False))
     assert_all_are(read(with_clean_aperture(film, (0, 24, 0, 0)))[0], np.rot90(picture()[:, :24]))

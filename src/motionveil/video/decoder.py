@@ -5,6 +5,7 @@ unusual timestamps.
 """
 
 import re
+import struct
 import threading
 import warnings
 from collections import deque
@@ -634,21 +635,12 @@ def _decoding_context(stream: VideoStream, name: str) -> VideoCodecContext:
 
 
 NO_MARGINS = (0, 0, 0, 0)
-_log_lock = threading.Lock()
 
 
 def _hidden_margins(stream: VideoStream) -> tuple[int, int, int, int]:
-    """The cropping that the container specifies. PyAV does not expose it, but FFmpeg lists it in its description."""
-    with _log_lock:  # the level applies to all threads
-        level = av.logging.get_level()
-        av.logging.set_level(av.logging.INFO)
-        try:
-            text: str = cast(Any, stream.container).dumps_format()
-        finally:
-            av.logging.set_level(level)
-    own = re.split(rf" Stream #0:{stream.index}\b", text)[-1].partition(" Stream #")[0]
-    found = re.search(r"Frame Cropping: (\d+)/(\d+)/(\d+)/(\d+)", own)
-    return cast(tuple[int, int, int, int], tuple(map(int, found.groups()))) if found else NO_MARGINS
+    """The cropping that the container specifies: left, right, top, bottom."""
+    top, bottom, left, right = struct.unpack_from("<4I", stream.cctx.coded_side_data.get("frame_cropping", bytes(16)))
+    return left, right, top, bottom
 
 
 def _with_lookahead(packets: Iterator[Packet | None]) -> Iterator[tuple[Packet | None, ...]]:
