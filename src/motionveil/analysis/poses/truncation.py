@@ -1,11 +1,13 @@
 """Joints for those whose head is above the frame. Without a head, the pose network folds a body into what it sees.
 
-So it is shown a picture in which their chest and head are painted in. Lengths are relative to their full height.
+So it looks where the whole body would be, with and without a chest and a head painted in. The paint finds more people,
+but bends their legs more often. Lengths are relative to their full height.
 """
 
 from dataclasses import replace
 from functools import cache
 from heapq import nlargest
+from itertools import product
 from typing import NamedTuple
 
 import cv2
@@ -29,6 +31,7 @@ _EDGE, _SIZE = 0.15, 0.15  # least width at the edge, relative to the root of th
 _FIT, _DISTINCT = 0.6, 0.4  # least IoU with the network's silhouette, and least mean of `Pose.peaks` in the frame
 _OF_HEAD = 0.4  # largest share of a trunk that the parts mistake for a head
 _NECK = 0.6  # its greatest width, relative to a trunk
+_PLAIN = 1.2  # weight of a look without paint
 _MEMORY = 0.75  # weight of earlier keyframes
 _GOOD, _SETTLED = 0.52, 1.2  # products of IoU and peaks, now and summed so far, from which no other guess is tried
 _SKIN, _HAIR = (150, 110, 90), (40, 30, 30)
@@ -39,7 +42,7 @@ class _Guesses(NamedTuple):
 
     Attributes:
         heights: Their height in cells for each.
-        scores: How well each has fitted.
+        scores: How well each has fitted, first with paint and then without.
         width: See `_width_at_top`, when one last fitted; infinite if none has.
     """
 
@@ -105,24 +108,25 @@ def _best_look(person: Detection, last: _Guesses | None, finder: Finder) -> tupl
     # Their feet may be hidden too. Then only their width tells their size.
     by_feet, by_width = bottom / (1 - cuts), np.median(mask[: bottom // 2 + 1].sum(1)) / _WIDTH
     heights = np.r_[by_feet, np.maximum(by_feet * (1.25 if bottom > len(mask) - 3 else 1), by_width)]
-    last = last or _Guesses(heights, 0 * heights, np.inf)
+    last = last or _Guesses(heights, np.zeros(2 * len(heights)), np.inf)
     heights = heights + _MEMORY * (last.heights - heights)
-    guesses = [*zip(heights.round(), 2 * _CUTS, strict=True)]
-    look = cache(lambda guess: _look(person, mask, guess[0], guess[1], finder))
+    guesses = [*product((True, False), zip(heights.round(), 2 * _CUTS, strict=True))]
+    look = cache(lambda guess: _look(person, mask, guess[1][0], guess[1][1], finder, is_painted=guess[0]))
     if last.scores.max() > _SETTLED and np.prod(_fit(usual := look(guesses[last.scores.argmax()]), person)) > _GOOD:
         return usual, _Guesses(heights, last.scores, _width_at_top(person))
     fits = np.array([_fit(look(each), person) for each in guesses])
-    best = int((scores := fits.prod(1) + _MEMORY * last.scores).argmax())
+    best = int((scores := fits.prod(1) * np.repeat([1, _PLAIN], len(heights)) + _MEMORY * last.scores).argmax())
     if (fits[best] < (_FIT, _DISTINCT)).any():
         return None, _Guesses(heights, scores, last.width)
     return look(guesses[best]), _Guesses(heights, scores, _width_at_top(person))
 
 
-def _look(person: Detection, mask: Mask, height: float, cut: float, finder: Finder) -> Look:
+def _look(person: Detection, mask: Mask, height: float, cut: float, finder: Finder, *, is_painted: bool) -> Look:
     middle = np.nonzero(mask[: 3 + int(0.12 * height)])[1].mean()
     square = Square(np.array([middle, (0.5 - cut) * height]), _SIDE * height)
     crop = crop_of(square, finder, only=person)
-    _paint_bust(crop, square.crop(mask.view(np.uint8), POSE_PIXELS), cut)
+    if is_painted:
+        _paint_bust(crop, square.crop(mask.view(np.uint8), POSE_PIXELS), cut)
     return Look(finder.pose_in(crop, square, in_mirror=False), square, finder.grid)
 
 
