@@ -35,6 +35,7 @@ from motionveil.scene.keypoints import (
     with_sides_of,
 )
 from motionveil.scene.scene import FRINGE, HEAD, Detection, Keyframe, cropped, whole
+from motionveil.video import read_picture
 
 Seen = tuple[Detection, Finder]
 
@@ -150,19 +151,47 @@ def test_a_cut_out_shows_the_pose_of_somebody_in_the_dark(seen: Seen) -> None:
     assert error(replace(lost, keypoints=look.keypoints[:, :4]), truth) < 0.2
 
 
-def test_somebody_whose_head_is_above_the_frame_gets_their_true_legs(seen: Seen) -> None:
+def beheaded(seen: Seen) -> tuple[Detection, Finder, np.ndarray]:
+    """Like `turned`, in a picture that begins at their chest."""
     (person, finder), truth = seen, np.array(seen[0].keypoints)
-    top = int(0.7 * truth[0, 1] + 0.3 * truth[HIP, 1])
+    top = int(0.75 * truth[:2, 1].mean() + 0.25 * truth[HIP, 1])
     truth[:, 1] -= top
+    finder = replace(
+        finder, image=finder.image[round(finder.scale * top) :], grid=(finder.grid[0] - top, finder.grid[1])
+    )
     rest = cropped(person.shifted(0, -top).within(whole(finder.grid)), whole(finder.grid), 0.8)
     assert rest is not None
-    finder = Finder.of(np.pad(finder.picture[top:], ((0, top), (0, 0), (0, 0)), "edge"), finder.estimator)
+    return rest, finder, truth
+
+
+def continued(finder: Finder, *people: Detection) -> tuple[Detection, ...]:
+    keyframe = Keyframe(0, (0.0,), None, np.zeros(finder.grid, bool), people)
+    return Continuation(lambda *_: [3.0] * 3)(keyframe, finder).detections
+
+
+def error_of_legs(found: Detection, truth: np.ndarray) -> float:
+    """Like `error`, from hips to ankles."""
+    offsets = (with_sides_of(np.array(found.keypoints), truth) - truth)[HIP : ANKLE + 2, :2]
+    return float(np.linalg.norm(offsets, axis=1).mean()) / reach_of(truth)
+
+
+def test_somebody_whose_head_is_above_the_frame_gets_their_true_legs(seen: Seen) -> None:
+    """Paint would bend these."""
+    rest, finder, truth = beheaded(seen)
     hair = replace(rest, cells=rest.silhouette * np.uint8(HEAD[0]))
-    keyframe = Keyframe(0, (0.0,), None, np.zeros(finder.grid, bool), (rest, person, hair))
-    found, *others = Continuation(lambda *_: [3.0] * 3)(keyframe, finder).detections
+    found, *others = continued(finder, rest, seen[0], hair)
     assert found.is_truncated
-    assert abs(with_sides_of(np.array(found.keypoints), truth) - truth)[HIP : ANKLE + 2, :2].max() < reach_of(truth) / 2
-    assert others == [person, hair]
+    assert error_of_legs(found, truth) < 0.2
+    assert others == [seen[0], hair]
+
+
+def test_a_painted_head_reveals_legs_that_are_missed_without_it(data_dir: Path, seen: Seen) -> None:
+    frame, estimator = read_picture(data_dir / "wild/people/bike_helmets/BikesHelmets171.jpg"), seen[1].estimator
+    person = min(Analyser(PeopleFinder(), estimator).detect(frame), key=lambda each: abs(each.left - 328))
+    rest, finder, truth = beheaded((person, Finder.of(frame, estimator)))
+    (found,) = continued(finder, rest)
+    assert found.is_truncated
+    assert error_of_legs(found, truth) < 0.4
 
 
 @pytest.fixture(scope="module")
