@@ -7,16 +7,12 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array
-from ..networks.landmarks import EYES
 from ..scene.keypoints import Head, unit
 from ..scene.scene import HEAD, PERSON, Detection, has_values
 from .squares import points_of
 
 FACE_SIZE = 24  # in pixels, from which faces get landmarks
 FACE_JOINTS = 11  # the number of joints of the pose network that lie in the face
-# The gaps between lids and between lips when shut and when open, in widths of an eye and of the face. Narrow eyes are
-# above their range and resting lips are below theirs, so that the shape of a face is lost.
-_LIDS, _LIPS = (0.13, 0.18), (0.022, 0.13)
 
 
 def with_head(person: Detection) -> Detection:
@@ -77,15 +73,8 @@ def head_of_profile(points: Float32Array, radius: float) -> Head:
 
 def head_of_face(face: Float32Array) -> Head:
     """A head from the landmarks (468, 3) of its face. Skull and hair reach well above and behind these."""
-
-    def distance(one: int, two: int) -> float:
-        return float(np.linalg.norm(face[one] - face[two]))
-
-    right, down, width = unit(face[454] - face[234]), unit(face[152] - face[10]), distance(454, 234)
-    outer, lower, inner, upper = (face[EYES, :2] @ (1, 1j)).T
-    lids = float(np.mean(((lower - upper) / (inner - outer + 1e-6)).imag * (1, -1)))
-    eyes, mouth = np.interp(lids, _LIDS, (0, 0.99)), np.interp(distance(13, 14) / width, _LIPS, (0, 1))
-    ahead = unit(np.cross(down, right))
+    right, down = unit(across := face[454] - face[234]), unit(face[152] - face[10])
+    ahead, width = unit(np.cross(down, right)), float(np.linalg.norm(across))
     centre = ((face[454] + face[234]) / 2 - width * (0.14 * down + 0.07 * ahead))[:2]
     ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway
-    return Head(*np.r_[centre, 0.63 * width, unit(down[:2]), unit(ahead), eyes, mouth].tolist())
+    return Head(*np.r_[centre, 0.63 * width, unit(down[:2]), unit(ahead), 0.99].tolist())

@@ -33,12 +33,13 @@ from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, Detection, cropped, grid_of, has_values, slices, united, whole
 from .heads import FACE_JOINTS, FACE_SIZE, head_of_face, head_of_pose, head_of_profile, is_at_head
 from .squares import (
-    angle_of,
     body_squares,
     pieces_of,
     points_of,
     proposed_square,
+    square_of_face,
     square_of_hand,
+    square_of_head,
     squares_at_wrists,
     squares_of_parts,
 )
@@ -200,6 +201,11 @@ class Finder:
         )
         found = (self._face(square) for square, _ in squares if square.side >= 1.5 * FACE_SIZE)
         return [face for face in found if face is not None]
+
+    def fine_face(self, square: Square) -> Float32Array | None:
+        """The landmarks (468, 3) of the face in a square, if there is one. See `LandmarkEstimator.fine_face`."""
+        face, confidence = self.estimator.fine_face(self.image, self._enlarged(square))
+        return self._reduced(face) if confidence > 0.5 else None
 
     def with_profile(self, person: Detection) -> Detection:
         """Look closely at a head for its face. The detector knows profiles; the landmark network does not."""
@@ -380,8 +386,7 @@ class Finder:
         """A head of the pose network, with the finer estimate from its face if that can be seen."""
         if head.ahead_z > 0.3 or 2 * head.radius * self.scale < FACE_SIZE:
             return head
-        centre = np.array([head.x + 0.4 * head.radius * head.ahead_x, head.y], np.float32)
-        face = self._face(self._enlarged(Square(centre, 3.2 * head.radius, angle_of(-np.array(head[3:5])))))
+        face = self._face(self._enlarged(square_of_head(head)))
         finer = head if face is None else head_of_face(face)
         return finer if np.dot(finer[3:5], head[3:5]) > 0 else head  # the network can turn a small face over
 
@@ -389,10 +394,8 @@ class Finder:
         """The landmarks (468, 3) of the face in a square of the image; None if there is none."""
         for _ in range(2):
             face, confidence = self.estimator.face(self.image, square)
-            square = Square(
-                face[:, :2].mean(0), float(1.5 * np.ptp(face[:, :2], axis=0).max()), angle_of(face[10] - face[152])
-            )
-        return self._reduced(self.estimator.with_lids(self.image, face)) if confidence > 0.5 else None
+            square = square_of_face(face)
+        return self._reduced(face) if confidence > 0.5 else None
 
     def _hand(self, square: Square, least: float = 0.6) -> Float32Array | None:
         """The keypoints (21, 4) of the hand in a square; None if there is none. A poor square is corrected."""

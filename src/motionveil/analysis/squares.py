@@ -42,6 +42,18 @@ def square_of_silhouette(person: Detection, room: float = 0.0) -> Square:
     return Square(np.add((left, top), person.box[:2]) + np.subtract(size, 1) / 2, 1.3 * max(size) + room)
 
 
+def square_of_head(head: Head) -> Square:
+    """The square in which the face of a head probably is."""
+    centre = np.array([head.x + 0.4 * head.radius * head.ahead_x, head.y], np.float32)
+    return Square(centre, 3.2 * head.radius, angle_of(-np.array(head[3:5])))
+
+
+def square_of_face(face: Float32Array) -> Square:
+    """The square around the landmarks (468, 3) of a face."""
+    side = float(1.5 * np.ptp(face[:, :2], axis=0).max())
+    return Square(face[:, :2].mean(0), side, angle_of(face[10] - face[152]))
+
+
 def proposed_square(joints: Float32Array) -> Square:
     """The square in which the pose network would rather look, given `Pose.joints`."""
     hips, upwards = joints[33, :2], joints[34, :2] - joints[33, :2]

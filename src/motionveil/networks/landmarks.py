@@ -1,4 +1,4 @@
-"""MediaPipe's networks for landmarks: BlazePose, BlazePalm, Hands, BlazeFace, Face Mesh and Iris."""
+"""MediaPipe's networks for landmarks: BlazePose, BlazePalm, Hands, BlazeFace, Face Mesh and Attention Mesh."""
 
 from functools import cached_property
 from typing import NamedTuple
@@ -10,11 +10,9 @@ from .._core.types import Float32Array, UInt8Array
 from .engine import FileSource, InferenceNetwork, load_network
 from .weights import ASSETS
 
-POSE_PIXELS = 256  # along a side of what the pose network sees
-_HAND_PIXELS = 224
+ATTENTION_PATH = ASSETS / "attention_mesh.onnx"
+POSE_PIXELS, FACE_PIXELS, _HAND_PIXELS = 256, 192, 224  # along a side of what these networks see
 _INNER = np.array([0, 1, 2, 3, 5, 6, 9, 10, 13, 14, 17, 18])  # the landmarks of a hand that hardly move as it closes
-EYES = (33, 145, 133, 159), (263, 374, 362, 386)
-"""The landmarks of the right and the left eye in a face: outer corner, lower lid, inner corner and upper lid."""
 
 
 class Square(NamedTuple):
@@ -125,19 +123,14 @@ class LandmarkEstimator:
 
     def face(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
         """The landmarks (468, 3) of a face as x, y and depth in pixels, and the confidence from 0 to 1."""
-        logit, raw = sorted(self._face(_crop(image, square, 192)), key=np.size)
-        return _placed(raw.reshape(-1, 3), square, 192), _sigmoid(logit).item()
+        return _mesh(self._face, _crop(image, square, FACE_PIXELS), square)
 
-    def with_lids(self, image: UInt8Array, face: Float32Array) -> Float32Array:
-        """A result of `face` whose `EYES` come from a close look at each. Face Mesh leaves shut eyes open."""
-        face = face.copy()
-        for eye, way in zip(EYES, (1, -1), strict=True):  # the network knows only right eyes
-            outer, _, inner, _ = face[eye, :2]
-            x, y = way * (inner - outer)
-            square = Square((outer + inner) / 2, 2.3 * float(np.hypot(x, y)), float(np.arctan2(y, x)))
-            points = max(self._eye(_crop(image, square, 64)[:, :, ::way].copy()), key=np.size).reshape(-1, 3)[:16:4]
-            face[eye, :2] = _placed((points - 32) * np.array([way, 1, 1], np.float32) + 32, square, 64)[:, :2]
-        return face
+    def fine_face(self, image: UInt8Array, square: Square) -> tuple[Float32Array, float]:
+        """Like `face`, which misses most speech and leaves shut eyes open, with a close look at lips and lids.
+
+        Source: Grishchenko et al., Attention Mesh, CVPR Workshops 2020.
+        """
+        return _mesh(self._fine_face, _crop(image, square, FACE_PIXELS, cv2.BORDER_REPLICATE), square)
 
     @cached_property
     def _pose(self) -> InferenceNetwork:
@@ -161,8 +154,13 @@ class LandmarkEstimator:
         return load_network(ASSETS / "face_landmark.tflite")
 
     @cached_property
-    def _eye(self) -> InferenceNetwork:
-        return load_network(ASSETS / "iris_landmark.tflite")
+    def _fine_face(self) -> InferenceNetwork:
+        return load_network(ATTENTION_PATH)
+
+
+def _mesh(network: InferenceNetwork, crop: Float32Array, square: Square) -> tuple[Float32Array, float]:
+    logit, raw = sorted(network(crop), key=np.size)
+    return _placed(raw.reshape(-1, 3), square, FACE_PIXELS), _sigmoid(logit).item()
 
 
 def _crop(image: UInt8Array, square: Square, size: int, border: int = cv2.BORDER_CONSTANT) -> Float32Array:

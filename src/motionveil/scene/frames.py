@@ -50,6 +50,7 @@ class Subject:
         flows: For each view, the flow (h, w, 2) to its keyframe, where its landmarks still are. Empty in a keyframe.
         grid: The rows and columns that these flows span.
         swings: Whether arms and hands turn between the views. Otherwise, they take the straight way.
+        expression: (2,), the eyes and the mouth of their `Head`, if their face is seen in this frame.
     """
 
     views: Sequence[Detection]
@@ -57,6 +58,7 @@ class Subject:
     flows: Sequence[Float32Array] = ()
     grid: tuple[int, int] = (1, 1)
     swings: bool = field(default=True, kw_only=True)
+    expression: Float32Array | None = field(default=None, kw_only=True)
 
     @property
     def box(self) -> Box:
@@ -145,6 +147,8 @@ class Subject:
         head, share = self._interpolated(np.stack(heads)[:, None], ())
         if min(Head(*each).eyes for each in heads) < 0:  # halfway to having no face, eyes would blink
             head[0, -2] = next(each[-2] for each in heads if each.any())
+        if self.expression is not None and head[0, -2] >= 0:
+            head[0, -2:] = self.expression
         return head[0] if share[0] >= 0.5 else None
 
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
@@ -230,7 +234,20 @@ def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:
 
 def _frame_of(keyframe: Keyframe, index: int, subjects: Sequence[Subject]) -> SceneFrame:
     flow, held = (None if each is None else each[index] for each in (keyframe.flows, keyframe.held))
+    subjects = subjects if keyframe.faces is None else _with_expressions(subjects, keyframe.faces[index])
     return SceneFrame(keyframe.times[index], keyframe.grid, flow, subjects, held)
+
+
+def _with_expressions(subjects: Sequence[Subject], faces: Float32Array) -> list[Subject]:
+    """Give each of the faces (m, 4) of a frame to the nearest head that it lies on; see `Keyframe.faces`."""
+    subjects = [*subjects]
+    heads = {n: head for n, each in enumerate(subjects) if (head := each.head()) is not None}
+    for face in faces[faces.any(1)]:
+        distances = {n: float(np.linalg.norm(head[:2] - face[:2])) for n, head in heads.items()}
+        if near := [n for n, head in heads.items() if distances[n] < head[2]]:
+            index = min(near, key=distances.__getitem__)
+            subjects[index] = replace(subjects[index], expression=face[2:].clip(0, (0.99, 1)))
+    return subjects
 
 
 def frame_at(scene: Scene, time: float) -> SceneFrame:

@@ -47,7 +47,7 @@ class Head(NamedTuple):
         ahead_z: The same; negative towards the camera.
         eyes: How far they are open, from 0 to 0.99; 1 if they were not seen. Below 0, only the outline is known, and it
             gets no face.
-        mouth: How far it is open, from 0 to 1.
+        mouth: How far it is open, from 0 to 1. In a keyframe, both are at rest; `Keyframe.faces` says how they move.
     """
 
     x: float

@@ -197,6 +197,8 @@ class Keyframe:
         unexplained: Like `changed`, but apart from all motion that the flow has followed. Only refinement needs it.
         held: (n, rows, columns), the cells of things that people hold, at each of `times`. None if there are none.
         is_relit: Whether the light has changed since the previous keyframe, as by a flash or a lamp.
+        faces: (n, m, 4) float32: x, y, eyes and mouth of each `Head` whose face is seen, at each of `times`. Spare rows
+            are 0. None if there are none.
     """
 
     index: int
@@ -208,6 +210,7 @@ class Keyframe:
     unexplained: Mask | None = field(default=None, repr=False)
     held: Mask | None = field(default=None, repr=False)
     is_relit: bool = False
+    faces: Float32Array | None = field(default=None, repr=False)
 
     @property
     def time(self) -> float:

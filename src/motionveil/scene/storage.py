@@ -341,6 +341,8 @@ def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
         arrays["unexplained"] = np.packbits(keyframe.unexplained[::2, ::2])
     if keyframe.held is not None:
         arrays["held"] = np.packbits(keyframe.held, 2)
+    if keyframe.faces is not None:
+        arrays["faces"] = keyframe.faces.astype(np.float16)
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
         steps, zero = np.rint(keyframe.flows * FLOW_STEPS).astype(np.int16), np.int16(0)
@@ -387,8 +389,11 @@ def decoded(index: int, data: bytes) -> Keyframe:
         detections.append(Detection(cells=cells, **floats, **record))
         if not 0 <= detections[-1].vagueness <= 1 or not np.isfinite(floats.get("poles", 0)).all():
             raise ValueError
-    times = tuple(map(float, times))
-    return Keyframe(index, times, flows, changed, tuple(detections), bool(is_fading), unexplained, held, any(is_relit))
+    faces = arrays["faces"].reshape(len(times), -1, 4).astype(np.float32) if "faces" in arrays else None
+    if faces is not None and not np.isfinite(faces).all():
+        raise ValueError
+    times, people = tuple(map(float, times)), tuple(detections)
+    return Keyframe(index, times, flows, changed, people, bool(is_fading), unexplained, held, any(is_relit), faces)
 
 
 def _unpacked(bits: UInt8Array, rows: int, columns: int) -> Mask:

@@ -1,0 +1,1 @@
+"""Exports the embedded Attention Mesh. Nothing is trained."""
