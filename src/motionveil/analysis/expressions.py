@@ -1,13 +1,13 @@
 """How far eyes and mouths are open. Faces are followed in every frame, as syllables and blinks fit between keyframes."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import chain, islice
+from typing import NamedTuple
 
 import numpy as np
 
-from .. import imaging
 from .._core.types import Float32Array
 from ..networks.landmarks import LandmarkEstimator, Square
 from ..scene.keypoints import Head
@@ -21,21 +21,41 @@ from .squares import square_of_face, square_of_head
 _EYES = (33, 145, 133, 159), (263, 374, 362, 386)  # the outer corner, lower lid, inner corner and upper lid of each
 # The gaps between lids and between lips when shut and when open, in widths of an eye and of the face. Narrow eyes are
 # above their range and resting lips are below theirs, so that the shape of a face is lost.
-_LIDS, _LIPS = (0.09, 0.16), (0.022, 0.13)
+_LIDS, _LIPS = (0.1, 0.15), (0.02, 0.2)
+_PLAY = 0.04  # share of that range by which lips tremble in the network's results
+_RADIUS = 20  # in pixels, the least of a head in which lids and lips can be told from noise
+
+
+class _Face(NamedTuple):
+    """Where to look for a face next, and its head as it was last seen."""
+
+    square: Square
+    head: Head
 
 
 @dataclass(frozen=True)
 class _View:
-    """A frame in which faces are looked for."""
+    """A frame, and the faces that have been found in it."""
 
     frame: Frame
     estimator: LandmarkEstimator
+    faces: list[_Face] = field(default_factory=list)
 
     @cached_property
     def finder(self) -> Finder:
-        scale = min(2.0, self.frame.image.shape[0] / self.frame.grid[0])
-        image = imaging.resize_image(self.frame.image, tuple(round(scale * each) for each in self.frame.grid))
-        return Finder(self.estimator, self.frame.exposure.corrected(image), scale, self.frame.grid)
+        """Reduces the frame before it is corrected, and ignores fences, or it would take longer than the network."""
+        finder = Finder.of(self.frame.image, self.estimator)
+        return replace(finder, image=self.frame.exposure.corrected(finder.image))
+
+    def lacks(self, head: Head) -> bool:
+        return all(np.hypot(each.x - head.x, each.y - head.y) > head.radius for _, each in self.faces)
+
+    def found(self, last: _Face) -> _Face | None:
+        """A face of a frame nearby in this one; None if it is lost, too small, or has been found already."""
+        if last.head.radius * self.finder.scale < _RADIUS or (points := self.finder.fine_face(last.square)) is None:
+            return None
+        head = Head(*head_of_face(points)[:-2], *expression_of(points, last.head))
+        return _Face(square_of_face(points), head) if self.lacks(head) else None
 
 
 def with_expressions(
@@ -45,48 +65,42 @@ def with_expressions(
 
     A face that a keyframe has found is followed back to the keyframe before, and onwards while it lies on somebody.
     """
-    frames, known = chain.from_iterable(stretches), list[Float32Array]()
+    frames, known = chain.from_iterable(stretches), list[_Face]()
     for keyframe in keyframes:
         views = [_View(each, estimator) for each in islice(frames, len(keyframe.times))]
-        found: list[list[Float32Array]] = [[] for _ in views]
         for face in known if keyframe.flows is not None else ():
-            _follow(square_of_face(face), views, found)
+            _follow(face, views)
         for head in (Head(*np.array(each.head).tolist()) for each in keyframe.detections if has_face(each)):
-            if _is_new(head, found[-1]) and (face := views[-1].finder.fine_face(square_of_head(head))) is not None:
-                _follow(square_of_face(face), views[::-1], found[::-1])
-        known = [
-            face for face in found[-1] if any(share_under(head_of_face(face), x) > 0.5 for x in keyframe.detections)
-        ]
-        yield replace(keyframe, faces=_table_of(found))
+            if views[-1].lacks(head) and (new := views[-1].found(_Face(square_of_head(head), head))):
+                _follow(new, views[::-1])
+        known = [x for x in views[-1].faces if any(share_under(x.head, each) > 0.5 for each in keyframe.detections)]
+        yield replace(keyframe, faces=_table_of(views))
 
 
-def _follow(square: Square, views: Sequence[_View], found: Sequence[list[Float32Array]]) -> None:
-    """Add a face (468, 3) to the list of each view, until it is lost, or is there already."""
-    for view, faces in zip(views, found, strict=True):
-        if (face := view.finder.fine_face(square)) is None or not _is_new(head_of_face(face), faces):
+def _follow(face: _Face, views: Iterable[_View]) -> None:
+    for view in views:
+        if (found := view.found(face)) is None:
             return
-        faces.append(face)
-        square = square_of_face(face)
+        view.faces.append(face := found)
 
 
-def _is_new(head: Head, faces: Iterable[Float32Array]) -> bool:
-    return all(np.hypot(each.x - head.x, each.y - head.y) > head.radius for each in map(head_of_face, faces))
-
-
-def _table_of(found: Sequence[Sequence[Float32Array]]) -> Float32Array | None:
-    table = np.zeros((len(found), max(map(len, found)), 4), np.float32)
-    for rows, faces in zip(table, found, strict=True):
-        for row, face in zip(rows, faces, strict=False):
-            row[:] = *head_of_face(face)[:2], *expression_of(face)
+def _table_of(views: Sequence[_View]) -> Float32Array | None:
+    table = np.zeros((len(views), max(len(each.faces) for each in views), 4), np.float32)
+    for rows, view in zip(table, views, strict=True):
+        for row, (_, head) in zip(rows, view.faces, strict=False):
+            row[:] = head.x, head.y, head.eyes, head.mouth
     return table if table.size else None
 
 
-def expression_of(face: Float32Array) -> tuple[float, float]:
-    """How far the eyes and the mouth of a face (468, 3) are open, from 0 to 1.
+def expression_of(face: Float32Array, last: Head) -> tuple[float, float]:
+    """How far the eyes and the mouth of a face (468, 3) are open, from 0 to 1. last: its head a frame ago.
 
-    The wider eye counts: the other one may be covered, or turned away.
+    Both stay as they were until they have clearly moved, so that noise is not drawn as blinks or as speech. The wider
+    eye counts, as the other one may be covered or turned away.
     """
     outer, lower, inner, upper = (face[_EYES, :2] @ (1, 1j)).T
     lids = (((lower - upper) / (inner - outer + 1e-6)).imag * (1, -1)).max()
     lips = np.linalg.norm(face[13, :2] - face[14, :2]) / np.linalg.norm(face[454] - face[234])
-    return float(np.interp(lids, _LIDS, (0, 1))), float(np.interp(lips, _LIPS, (0, 1)))
+    opening = (lips - _LIPS[0]) / (_LIPS[1] - _LIPS[0])
+    mouth = np.clip(last.mouth, opening - _PLAY, opening + _PLAY).clip(0, 1)
+    return float(lids > _LIDS[0 if last.eyes else 1]), float(mouth)

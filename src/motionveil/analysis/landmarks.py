@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from .. import imaging
-from .._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from .._core.types import BODY_PARTS, Float32Array, Mask, Picture, UInt8Array
 from ..networks.landmarks import LandmarkEstimator, Pose, Square
 from ..scene.keypoints import (
     ANKLE,
@@ -157,7 +157,7 @@ class Finder:
     coloured: UInt8Array | None = None
 
     @classmethod
-    def of(cls, frame: UInt8Array, estimator: LandmarkEstimator, coloured: UInt8Array | None = None) -> Finder:
+    def of(cls, frame: Picture, estimator: LandmarkEstimator, coloured: UInt8Array | None = None) -> Finder:
         """The finder for a frame (H, W, 3) uint8 RGB. coloured: the same with its colours, if it was turned grey."""
         grid = grid_of(*frame.shape[:2])
         scale = min(2.0, frame.shape[0] / grid[0])

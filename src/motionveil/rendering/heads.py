@@ -60,7 +60,7 @@ class Heads:
         rim, z, normals = _cast(x, y, (*_SHAPE, *details), axes)
         u, v, w = (a * x + b * y + c * z for a, b, c in axes.tolist())
         level = int(np.clip(np.log2(_ROWS / 3 / size), 0, 3))
-        expression = (round(3 * head.eyes), round(7 * head.mouth)) if head.eyes >= 0 else (None, 0)
+        expression = (round(3 * head.eyes), round(12 * head.mouth)) if head.eyes >= 0 else (None, 0)
         rows = len(surface := self._surface(level, *expression))
         column, row = cv2.phase(-w, -u) * (rows / np.pi) - 0.5, (v / _REACH + 1) * (rows / 2) - 0.5
         colours = cv2.remap(surface, column, row, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
@@ -80,7 +80,7 @@ class Heads:
             return _scalp(longitude, v)
         surface, front = self._surface(0, None, 0).copy(), np.s_[_ROWS // 3 :, 2 * _ROWS // 3 : -2 * _ROWS // 3]
         colours = surface[front].astype(np.float32)
-        _paint_face(colours, longitude[front], v[front[0]], eyes / 3, mouth / 7)
+        _paint_face(colours, longitude[front], v[front[0]], eyes / 3, mouth / 12)
         surface[front] = cv2.convertScaleAbs(colours)
         return surface
 
@@ -134,23 +134,23 @@ def _scalp(longitude: Float32Array, v: Float32Array) -> UInt8Array:
 
 def _paint_face(colours: Float32Array, signed: Float32Array, v: Float32Array, eyes: float, mouth: float) -> None:
     """Paint a face at coordinates from its middle, sideways and down. eyes, mouth: how far they are open, 0 to 1."""
-    u, lips = np.abs(signed), 0.7 + 0.06 * mouth - 0.65 * signed**2
+    u, lips = np.abs(signed), 0.7 + 0.11 * mouth - 0.65 * (1 - mouth) * signed**2  # a shout is no grin
     eye, arch = u - 0.37, v - 0.04 + 0.05 * eyes - (2.4 * eyes - 1.4) * (u - 0.37) ** 2 - 0.05 * (u - 0.37)
     lids = _oval(eye, arch, 0.16, 0.008 + 0.055 * eyes)
     _paint(colours, 1.6 * _oval(u - 0.33, v + 0.06, 0.3, 0.22), _SHADE, 0.65)
     _paint(colours, _oval(u - 0.55, v - 0.38, 0.32, 0.28), _LIPS, 0.35)
     _paint(colours, 1.5 * _oval(u, v - 0.49, 0.2, 0.07), _SHADE, 0.6)
-    _paint(colours, 1.5 * _oval(u, v - lips - 0.16 - 0.12 * mouth, 0.24, 0.08), _SHADE, 0.5)
+    _paint(colours, 1.5 * _oval(u, v - lips - 0.16 - 0.17 * mouth, 0.24, 0.08), _SHADE, 0.5)
     _paint(colours, 2 * _oval(u - 0.075, v - 0.45, 0.05, 0.025), _MOUTH, 0.7)
     _paint(colours, 5 * _oval(eye, arch + 0.02, 0.19, 0.024 + 0.05 * eyes), HAIR, 0.85)
     _paint(colours, 6 * lids, _WHITE, 0.7 * eyes)
     _paint(colours, 8 * np.minimum(lids, _oval(eye, v + 0.02, 0.085, 0.085)), _EYE)
     _paint(colours, 2 * np.minimum(lids, _oval(abs(signed + 0.025) - 0.37, v + 0.04, 0.02, 0.02)), _WHITE, 0.8 * eyes)
     _paint(colours, 2.5 * _oval(u - 0.4, v + 0.25 - 0.8 * (u - 0.34) ** 2, 0.26, 0.046), HAIR, 0.8)
-    _paint(colours, 4 * _oval(u, v - lips - 0.01, 0.3, 0.09 + 0.1 * mouth), _LIPS, 0.8)
-    _paint(colours, 4 * (gap := _oval(u, v - lips, 0.32 - 0.04 * mouth, 0.016 + 0.11 * mouth)), _MOUTH, 0.85)
-    teeth = np.minimum(6 * gap - 0.8, 50 * (lips + 0.02 - 0.055 * mouth - v))
-    _paint(colours, teeth, _WHITE, min(0.85, 3 * mouth))
+    _paint(colours, 4 * _oval(u, v - lips - 0.01, 0.3, 0.09 + 0.15 * mouth), _LIPS, 0.8)
+    _paint(colours, 4 * (gap := _oval(u, v - lips, 0.32 - 0.07 * mouth, 0.016 + 0.17 * mouth)), _MOUTH, 0.85)
+    teeth = np.minimum(6 * gap - 0.8, 50 * (lips + 0.02 - 0.11 * mouth - v))
+    _paint(colours, teeth, _WHITE, min(0.85, 5 * mouth))
 
 
 def _oval(x: np.ndarray, y: np.ndarray, width: float, height: float) -> Float32Array:
