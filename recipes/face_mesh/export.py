@@ -1,7 +1,7 @@
 """Writes MediaPipe's Attention Mesh as an ONNX graph: ``python -m recipes.face_mesh.export WHEEL --out DIR``.
 
-Grishchenko et al., CVPR Workshops 2020. WHEEL is that of ``mediapipe==0.10.21``. The weights are unchanged. The original
-crops lips and eyes out of its features with operators that only MediaPipe has; here, standard ones do that.
+Grishchenko et al., CVPR Workshops 2020. WHEEL is that of ``mediapipe==0.10.21``. The weights are unchanged.
+The original crops lips and eyes out of its features with operators of MediaPipe's own; here, standard ones do that.
 For the input and the outputs, see `motionveil.networks.landmarks`.
 """
 
@@ -138,11 +138,11 @@ def converted(data: bytes) -> onnx.ModelProto:
             places = [[(each, 0), (each, 1)] for each in options_of(matrix)["subset_idxs"]]
             mesh = writer.node("ScatterND", [mesh, writer.integers(*places), writer.value(tensor)])
     outputs = {writer.node("Unsqueeze", [mesh, writer.integers(0)]): [1, 468, 3], writer.value(flag): [1, 1, 1, 1]}
-    ports = [
+    inputs, results = (
         [helper.make_tensor_value_info(name, TensorProto.FLOAT, shape) for name, shape in each.items()]
         for each in ({"image": [1, FACE_PIXELS, FACE_PIXELS, 3]}, outputs)
-    ]
-    graph = helper.make_graph(writer.nodes, "attention_mesh", *ports, writer.constants)
+    )
+    graph = helper.make_graph(writer.nodes, "attention_mesh", inputs, results, writer.constants)
     return helper.make_model(graph, opset_imports=[helper.make_opsetid("", 17)])
 
 

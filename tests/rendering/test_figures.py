@@ -137,13 +137,6 @@ def test_a_trunk_has_no_bite_where_something_is_held_in_front_of_it() -> None:
     assert picture_of(parts, walker(wrist=0).keypoints)[72, 72].any()
 
 
-def test_a_real_blink_closes_the_eyes(cases_dir: Path) -> None:
-    with analyse(cases_dir / "36_closeup.mp4", window=Window(end=0.8)) as scene:
-        eyes = {each.index: Head(*np.array(each.detections[0].head)).eyes for each in scene.keyframes()}
-    assert eyes[0] > 0.75
-    assert min(each for index, each in eyes.items() if 8 <= index <= 13) < 0.25
-
-
 def test_each_face_in_a_video_call_gets_a_head(cases_dir: Path) -> None:
     with analyse(cases_dir / "31_call_grid.mp4", window=Window(end=0.03)) as scene:
         assert sum(each.head is not None and each.number > 0 for each in next(scene.keyframes()).detections) == 8

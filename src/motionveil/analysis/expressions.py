@@ -1,4 +1,4 @@
-"""How far eyes and mouths are open. Faces are followed in every frame, as syllables and blinks fit between keyframes."""
+"""How far eyes and mouths are open, in every frame: syllables and blinks fit between keyframes."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
@@ -47,15 +47,10 @@ class _View:
         finder = Finder.of(self.frame.image, self.estimator)
         return replace(finder, image=self.frame.exposure.corrected(finder.image))
 
-    def lacks(self, head: Head) -> bool:
-        return all(np.hypot(each.x - head.x, each.y - head.y) > head.radius for _, each in self.faces)
-
-    def found(self, last: _Face) -> _Face | None:
-        """A face of a frame nearby in this one; None if it is lost, too small, or has been found already."""
-        if last.head.radius * self.finder.scale < _RADIUS or (points := self.finder.fine_face(last.square)) is None:
-            return None
-        head = Head(*head_of_face(points)[:-2], *expression_of(points, last.head))
-        return _Face(square_of_face(points), head) if self.lacks(head) else None
+    def wants(self, head: Head) -> bool:
+        """Whether a head is large enough, and none of its faces lies on it."""
+        is_new = all(np.hypot(each.x - head.x, each.y - head.y) > head.radius for _, each in self.faces)
+        return is_new and head.radius * self.finder.scale >= _RADIUS
 
 
 def with_expressions(
@@ -71,17 +66,25 @@ def with_expressions(
         for face in known if keyframe.flows is not None else ():
             _follow(face, views)
         for head in (Head(*np.array(each.head).tolist()) for each in keyframe.detections if has_face(each)):
-            if views[-1].lacks(head) and (new := views[-1].found(_Face(square_of_head(head), head))):
-                _follow(new, views[::-1])
-        known = [x for x in views[-1].faces if any(share_under(x.head, each) > 0.5 for each in keyframe.detections)]
+            if views[-1].wants(head):  # the network doubts a face in so rough a square, but locates it
+                points, _ = views[-1].finder.fine_face(square_of_head(head))
+                _follow(_Face(square_of_face(points), head), views[::-1])
+        known = [
+            face
+            for face in views[-1].faces
+            if any(share_under(face.head, each, grid=keyframe.grid) > 0.5 for each in keyframe.detections)
+        ]
         yield replace(keyframe, faces=_table_of(views))
 
 
 def _follow(face: _Face, views: Iterable[_View]) -> None:
+    """Add a face to each view in turn, until it is lost or no longer wanted."""
     for view in views:
-        if (found := view.found(face)) is None:
+        points, confidence = view.finder.fine_face(face.square)
+        head = Head(*head_of_face(points)[:-2], *expression_of(points, face.head))
+        if confidence <= 0.5 or not view.wants(head):
             return
-        view.faces.append(face := found)
+        view.faces.append(face := _Face(square_of_face(points), head))
 
 
 def _table_of(views: Sequence[_View]) -> Float32Array | None:

@@ -202,10 +202,10 @@ class Finder:
         found = (self._face(square) for square, _ in squares if square.side >= 1.5 * FACE_SIZE)
         return [face for face in found if face is not None]
 
-    def fine_face(self, square: Square) -> Float32Array | None:
-        """The landmarks (468, 3) of the face in a square, if there is one. See `LandmarkEstimator.fine_face`."""
+    def fine_face(self, square: Square) -> tuple[Float32Array, float]:
+        """The landmarks (468, 3) of the face in a square, and its confidence. See `LandmarkEstimator.fine_face`."""
         face, confidence = self.estimator.fine_face(self.image, self._enlarged(square))
-        return self._reduced(face) if confidence > 0.5 else None
+        return self._reduced(face), confidence
 
     def with_profile(self, person: Detection) -> Detection:
         """Look closely at a head for its face. The detector knows profiles; the landmark network does not."""
