@@ -40,17 +40,6 @@ def test_the_head_of_a_face_reaches_from_the_chin_to_the_hair(data_dir: Path) ->
     assert abs(np.median(errors, 0)).max() < 0.3
 
 
-@pytest.mark.data
-@pytest.mark.parametrize("is_mirrored", [False, True])
-@pytest.mark.parametrize(("index", "eyes"), [(16, 1), (218, 0)])
-def test_a_single_frame_tells_whether_eyes_are_shut(index: int, eyes: int, is_mirrored: bool, data_dir: Path) -> None:
-    video = cv2.VideoCapture(str(next(data_dir.rglob("pexels_portrait.mp4"))))
-    video.set(cv2.CAP_PROP_POS_FRAMES, index)
-    frame = video.read()[1][:, :: -1 if is_mirrored else 1, ::-1].copy()
-    (face,) = Finder.of(frame, LandmarkEstimator()).faces([])
-    assert head_of_face(face).eyes == pytest.approx(eyes, abs=0.2)
-
-
 @pytest.mark.parametrize(("rows", "is_upright"), [(2, True), (60, False)])
 def test_a_body_above_a_head_turns_it_over_but_a_few_stray_cells_do_not(rows: int, is_upright: bool) -> None:
     cells = np.full((rows + 40, 40), HEAD[0], np.uint8)

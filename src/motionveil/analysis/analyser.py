@@ -139,11 +139,17 @@ class Analyser:
         return replace(clip, frames=imaging.stack(frames))
 
     def _at_first_look(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
+        if self.landmarks is None:
+            return self._with_held(frames)
+        own, copies = fork(frames)
+        return with_expressions(self._with_held(own), copies, self.landmarks)
+
+    def _with_held(self, frames: Iterable[Frame]) -> Iterator[Keyframe]:
+        stretches = stretches_of(frames, self.tuning)
         if self.people is None:
-            return self._tracked(stretches_of(frames, self.tuning), Tracker(self.tuning))
-        own, copies, *more = fork(stretches_of(frames, self.tuning), 2 if self.landmarks is None else 3)
-        keyframes = with_held(self._tracked(own, Tracker(self.tuning)), copies, self.people.held)
-        return keyframes if self.landmarks is None else with_expressions(keyframes, more[0], self.landmarks)
+            return self._tracked(stretches, Tracker(self.tuning))
+        own, copies = fork(stretches)
+        return with_held(self._tracked(own, Tracker(self.tuning)), copies, self.people.held)
 
     def live(self, clips: Iterable[Clip], tracks: dict[int, Track]) -> Iterator[Keyframe]:
         """Yield the refined keyframes of a video that can be read only once, about a second late.

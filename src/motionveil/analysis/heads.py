@@ -7,7 +7,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array
-from ..scene.keypoints import Head, unit
+from ..scene.keypoints import CONFIRMED, Head, unit
 from ..scene.scene import HEAD, PERSON, Detection, has_values
 from .squares import points_of
 
@@ -77,4 +77,4 @@ def head_of_face(face: Float32Array) -> Head:
     ahead, width = unit(np.cross(down, right)), float(np.linalg.norm(across))
     centre = ((face[454] + face[234]) / 2 - width * (0.14 * down + 0.07 * ahead))[:2]
     ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway
-    return Head(*np.r_[centre, 0.63 * width, unit(down[:2]), unit(ahead), 0.99].tolist())
+    return Head(*np.r_[centre, 0.63 * width, unit(down[:2]), unit(ahead), CONFIRMED].tolist())

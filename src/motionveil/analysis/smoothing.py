@@ -32,6 +32,7 @@ from .doubles import without_double_hands
 from .embraces import with_wrapped_arms, without_borrowed_arms
 from .enclosure import without_enclosed
 from .exits import with_exits
+from .expressions import with_steady_faces
 from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .hand_tracks import with_tracked_hands
@@ -64,7 +65,7 @@ Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
-    complete, others = fork(keyframes)
+    complete, others = fork(with_steady_faces(keyframes, is_live=is_live))
     return map(
         with_slivers_of, _with_guesses(map(without_slivers, others), tuning, is_live=is_live), complete, strict=False
     )

@@ -12,6 +12,7 @@ from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import distance_transform
 from .bones import turned_between
 from .keypoints import (
+    AHEAD,
     ANKLE,
     BODY,
     COVERED,
@@ -26,6 +27,7 @@ from .keypoints import (
     Head,
     reach_of,
     size_of_hand,
+    unit,
     with_sides_of,
 )
 from .motion import displacements, flow_at, grown, is_small, moved, step_between
@@ -34,6 +36,7 @@ from .storage import Scene
 
 _HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
 _LIMB = 0.06  # its radius, relative to the root of the area of a body
+_AGREEING = 0.7, 0.9  # cosines of the angle between two estimates of a turn
 _RIGID = (
     *HANDS,
     *(slice(start + side, stop, 2) for start, stop in ((WRIST, HIP), (ANKLE, BODY.stop)) for side in (0, 1)),
@@ -50,7 +53,7 @@ class Subject:
         flows: For each view, the flow (h, w, 2) to its keyframe, where its landmarks still are. Empty in a keyframe.
         grid: The rows and columns that these flows span.
         swings: Whether arms and hands turn between the views. Otherwise, they take the straight way.
-        expression: (2,), the eyes and the mouth of their `Head`, if their face is seen in this frame.
+        face: Their row of `Keyframe.faces`, if their face is seen in this frame.
     """
 
     views: Sequence[Detection]
@@ -58,7 +61,7 @@ class Subject:
     flows: Sequence[Float32Array] = ()
     grid: tuple[int, int] = (1, 1)
     swings: bool = field(default=True, kw_only=True)
-    expression: Float32Array | None = field(default=None, kw_only=True)
+    face: Float32Array | None = field(default=None, kw_only=True)
 
     @property
     def box(self) -> Box:
@@ -147,8 +150,8 @@ class Subject:
         head, share = self._interpolated(np.stack(heads)[:, None], ())
         if min(Head(*each).eyes for each in heads) < 0:  # halfway to having no face, eyes would blink
             head[0, -2] = next(each[-2] for each in heads if each.any())
-        if self.expression is not None and head[0, -2] >= 0:
-            head[0, -2:] = self.expression
+        if self.face is not None and head[0, -2] >= 0:
+            head[0, AHEAD], head[0, -2:] = _turned(head[0, AHEAD], self.face[AHEAD]), self.face[-2:].clip(0, 1)
         return head[0] if share[0] >= 0.5 else None
 
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
@@ -195,6 +198,12 @@ class SceneFrame:
     held: Mask | None = None
 
 
+def _turned(usual: Float32Array, fine: Float32Array) -> Float32Array:
+    """The direction (3,) of a head, given that in `Keyframe.faces`. It only refines: it turns a profile halfway."""
+    share = min(1, float(np.linalg.norm(fine))) * np.interp(unit(usual) @ unit(fine), _AGREEING, (0, 1))
+    return np.asarray(usual + share * (unit(fine) - usual), np.float32)
+
+
 def _nearest_pose(view: Detection, pose: Float32Array) -> Float32Array | None:
     """Of all keypoints (64, 4) that somebody has had in a keyframe, those most like others: by joints, then hands."""
 
@@ -234,19 +243,19 @@ def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:
 
 def _frame_of(keyframe: Keyframe, index: int, subjects: Sequence[Subject]) -> SceneFrame:
     flow, held = (None if each is None else each[index] for each in (keyframe.flows, keyframe.held))
-    subjects = subjects if keyframe.faces is None else _with_expressions(subjects, keyframe.faces[index])
+    subjects = subjects if keyframe.faces is None else _with_faces(subjects, keyframe.faces[index])
     return SceneFrame(keyframe.times[index], keyframe.grid, flow, subjects, held)
 
 
-def _with_expressions(subjects: Sequence[Subject], faces: Float32Array) -> list[Subject]:
-    """Give each of the faces (m, 4) of a frame to the nearest head that it lies on; see `Keyframe.faces`."""
-    subjects = [*subjects]
-    heads = {n: head for n, each in enumerate(subjects) if (head := each.head()) is not None}
-    for face in faces[faces.any(1)]:
-        distances = {n: float(np.linalg.norm(head[:2] - face[:2])) for n, head in heads.items()}
-        if near := [n for n, head in heads.items() if distances[n] < head[2]]:
-            index = min(near, key=distances.__getitem__)
-            subjects[index] = replace(subjects[index], expression=face[2:].clip(0, (0.99, 1)))
+def _with_faces(subjects: Sequence[Subject], faces: Float32Array) -> list[Subject]:
+    """Give a head the nearest of the faces (m, 10) that lie on it, unless that is nearer to another one."""
+    heads = {n: head for n, each in enumerate(subjects) if (head := each.head()) is not None and head[-2] >= 0}
+    subjects, faces = [*subjects], faces[faces.any(1)]
+    distances = {n: np.linalg.norm(faces[:, :2] - head[:2], axis=1) for n, head in heads.items() if len(faces)}
+    for index, own in distances.items():
+        nearest = own.argmin()
+        if own[nearest] <= min(heads[index][2], *(each[nearest] for each in distances.values())):
+            subjects[index] = replace(subjects[index], face=faces[nearest])
     return subjects
 
 

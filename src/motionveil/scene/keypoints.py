@@ -20,6 +20,10 @@ LIMBS = tuple([*range(start + side, stop, 2)] for start, stop in ((ELBOW, HIP), 
 """The joints of each arm from its elbow on, and of each leg from its knee on."""
 FINGERS = ((0, 1, 2, 3, 4), (0, 5, 6, 7, 8), (0, 9, 10, 11, 12), (0, 13, 14, 15, 16), (0, 17, 18, 19, 20))
 """Chains of the landmarks of a hand, from its base to each fingertip."""
+AHEAD = slice(5, 8)
+"""The direction in which a `Head` faces, among its values."""
+CONFIRMED = 0.99
+"""`Head.eyes` of a head whose face the network has confirmed, at most."""
 UPPER_ARM = 2.6
 """Its usual length, in radii of a head."""
 VISIBLE = 0.5
@@ -45,8 +49,8 @@ class Head(NamedTuple):
         ahead_x: The direction in which it faces.
         ahead_y: The same.
         ahead_z: The same; negative towards the camera.
-        eyes: How far they are open, from 0 to 0.99; 1 if they were not seen. Below 0, only the outline is known, and it
-            gets no face.
+        eyes: How far they are open, from 0 to `CONFIRMED`; 1 if they were not seen. Below 0, only the outline is known,
+            and it gets no face.
         mouth: How far it is open, from 0 to 1. In a keyframe, both are at rest; `Keyframe.faces` says how they move.
     """
 

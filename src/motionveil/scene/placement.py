@@ -25,7 +25,7 @@ def placed(keyframe: Keyframe, inset: Inset) -> Keyframe:
         detections=tuple(each for each in detections if each is not None),
         unexplained=None,
         held=None if held is None else np.stack([np.pad(~_touched(~each, inset), bars) for each in held]),
-        faces=None if keyframe.faces is None else _placed_points(keyframe.faces, [], keyframe.grid, inset),
+        faces=None if keyframe.faces is None else _placed_points(keyframe.faces, [2], keyframe.grid, inset),
     )
 
 

@@ -197,8 +197,8 @@ class Keyframe:
         unexplained: Like `changed`, but apart from all motion that the flow has followed. Only refinement needs it.
         held: (n, rows, columns), the cells of things that people hold, at each of `times`. None if there are none.
         is_relit: Whether the light has changed since the previous keyframe, as by a flash or a lamp.
-        faces: (n, m, 4) float32: x, y, eyes and mouth of each `Head` whose face is seen, at each of `times`. Spare rows
-            are 0. None if there are none.
+        faces: (n, m, 10) float32, the `Head` of each face that is seen, at each of `times`. Spare rows are 0. None if
+            there are none. The length of its `AHEAD` says how far that overrules the turn in the keyframes.
     """
 
     index: int

@@ -89,7 +89,7 @@ class Description:
 class Scene:
     """Who and what is in a video, by keyframe. Keyframes stay on disk. A context manager that closes the file.
 
-    A scene is personal data: it holds silhouettes, joints, motion and the colours of clothes, but no pixels.
+    A scene is personal data: it holds silhouettes, joints, motion (of lips too) and colours of clothes, but no pixels.
 
     Attributes:
         description: What it was made from.
@@ -389,9 +389,8 @@ def decoded(index: int, data: bytes) -> Keyframe:
         detections.append(Detection(cells=cells, **floats, **record))
         if not 0 <= detections[-1].vagueness <= 1 or not np.isfinite(floats.get("poles", 0)).all():
             raise ValueError
-    faces = arrays["faces"].reshape(len(times), -1, 4).astype(np.float32) if "faces" in arrays else None
-    if faces is not None and not np.isfinite(faces).all():
-        raise ValueError
+    if (faces := arrays.get("faces")) is not None:
+        faces = np.asarray_chkfinite(faces, np.float32).reshape(len(times), -1, len(Head._fields))
     times, people = tuple(map(float, times)), tuple(detections)
     return Keyframe(index, times, flows, changed, people, bool(is_fading), unexplained, held, any(is_relit), faces)
 
