@@ -4,6 +4,7 @@ from collections import deque
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
+from itertools import islice
 from typing import Any
 
 import numpy as np
@@ -26,6 +27,7 @@ from .expressions import with_expressions
 from .foreground import Footage, with_lost_people, with_lost_tracks
 from .gaps import carried
 from .groups import regrouped
+from .hand_paths import with_hand_paths
 from .held import with_held
 from .keyframes import (
     Change,
@@ -115,12 +117,15 @@ class Analyser:
         propagated = Propagation(self.people.mask_tracker, classifier, self.tuning)
         with_second_look, confirmed = SecondLook(classifier.probe), Confirmation(classifier, self.tuning)
         continued, fused = Continuation(classifier.probe), Fusion(classifier.joints, classifier.probe)
+        before, steps = None, list[Frame]()
         for keyframe in self._at_first_look(frames):
-            frame = next(each for each in copies if each.index == keyframe.index)
-            finder = Finder.of(frame.bright, self.landmarks, frame.coloured)
+            steps = [*steps[-1:], *islice(copies, len(keyframe.times))]
+            finder = Finder.of(steps[-1].bright, self.landmarks, steps[-1].coloured)
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
-            yield confirmed(with_exact_hands(fused(posed, finder), finder), finder)
+            found = confirmed(with_exact_hands(fused(posed, finder), finder), finder)
+            yield (before := with_hand_paths(found, before, steps, self.landmarks))
+            del steps[:-1]
 
     def stills(self, clips: Iterable[Clip], times: Container[float]) -> Iterator[Frame]:
         """Yield the frames at these times without their motion, and at most twice as large as the grid."""

@@ -56,9 +56,7 @@ class _View:
 
     @cached_property
     def finder(self) -> Finder:
-        """Reduces the frame before it is corrected, and ignores fences, or it would take longer than the network."""
-        finder = Finder.of(self.frame.image, self.estimator)
-        return replace(finder, image=self.frame.exposure.corrected(finder.image))
+        return self.frame.finder(self.estimator)
 
     def wants(self, head: Head) -> bool:
         """Whether a head is large enough, and none of its faces lies on it."""

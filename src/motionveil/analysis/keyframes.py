@@ -2,7 +2,7 @@
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -14,13 +14,14 @@ from .._core.concurrency import fork
 from .._core.types import Clip, Float32Array, Mask, Picture, UInt8Array
 from ..flow import DISFlow, camera_motion, is_relit, with_motion
 from ..imaging import differs
+from ..networks.landmarks import LandmarkEstimator
 from ..scene.keypoints import ANKLE, VISIBLE, WRIST, reach_of, size_of_hand, with_sides_of
 from ..scene.motion import FLOW_STEPS, on_grid, warped
 from ..scene.scene import PERSON, Box, Detection, grid_of, slices
 from .bodies import TRUNK
 from .exposure import Exposure, well_exposed
 from .fences import FenceFinder, without_fence
-from .landmarks import shows_legs
+from .landmarks import Finder, shows_legs
 from .people import is_cut_off
 from .tuning import Tuning
 
@@ -96,6 +97,11 @@ class Frame:
     def coloured(self) -> UInt8Array | None:
         """`bright` with its colours; None if it has kept them. In grey, a stranger would pass for somebody kept."""
         return self.exposure.brightened(self.clear) if self.exposure.changes_colours else None
+
+    def finder(self, estimator: LandmarkEstimator) -> Finder:
+        """One that is quick to make: it reduces the frame before that is corrected, and ignores fences."""
+        finder = Finder.of(self.image, estimator)
+        return replace(finder, image=self.exposure.corrected(finder.image))
 
     def is_relit_since(self, before: Frame) -> bool:
         """Whether the light has changed. In dim video a few levels are enough, as `changes` sees them amplified."""

@@ -26,6 +26,7 @@ from ..scene.keypoints import (
     VISIBLE,
     WRIST,
     Head,
+    distance_of_hands,
     reach_of,
     size_of_hand,
 )
@@ -453,7 +454,7 @@ def _set_hands(keypoints: Float32Array, hands: Sequence[Float32Array], width: in
 
 def is_same_hand(hand: Float32Array, other: Float32Array) -> bool:
     """Whether the landmarks (21, 4) of two hands are about in the same places."""
-    return bool(np.linalg.norm((hand - other)[:, :2], axis=1).mean() < 0.6 * size_of_hand(other))
+    return distance_of_hands(hand, other) < 0.6
 
 
 def _is_in_proportion(joints: Float32Array, face: Head | None, hands: Sequence[Float32Array]) -> bool:

@@ -4,10 +4,11 @@ import cv2
 import numpy as np
 
 from .._core.types import Float32Array
-from .keypoints import BODY, ELBOW, HANDS, HIP, WRIST
+from .keypoints import BODY, ELBOW, HANDS, HIP, WRIST, distance_of_hands
 
 _SPACE = [0, 1, 3]  # the columns of x, y and depth
 _DEPTH = 0.5  # factor of the depths of the pose network, which exaggerates them
+_SAME = 0.3  # palms by which the end of a path may differ from a hand
 _STRETCH = 4.0  # by which a bone is lengthened at most; between opposite directions, its own is unknown
 
 
@@ -24,6 +25,21 @@ def turned_between(between: Float32Array, first: Float32Array, second: Float32Ar
         if first[hand].any() and second[hand].any():
             shape = hand_between(first[hand], second[hand], share)
             keypoints[hand, _SPACE] = (shape + (keypoints[hand] - shape).mean(0))[:, _SPACE]
+    return keypoints
+
+
+def along_paths(between: Float32Array, ends: Float32Array, paths: Float32Array, share: float) -> Float32Array:
+    """Keypoints (64, 4) at a share of the way between two others (2, 64, 4), with hands where they were followed.
+
+    paths: (m, 3, 21, 4), hands at both ends and now. Refinement has moved the ends a little, and so moves all between.
+    """
+    keypoints = between.copy()
+    for hand in (each for each in HANDS if ends[:, each].any((1, 2)).all()):
+        errors = [max(map(distance_of_hands, path[:2], ends[:, hand])) for path in paths]
+        if min(errors, default=_SAME) < _SAME:
+            path = paths[np.argmin(errors)]
+            first, second = ends[:, hand] - path[:2]
+            keypoints[hand, _SPACE] = (path[2] + first + share * (second - first))[:, _SPACE]
     return keypoints
 
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import distance_transform
-from .bones import turned_between
+from .bones import along_paths, turned_between
 from .keypoints import (
     AHEAD,
     ANKLE,
@@ -54,6 +54,7 @@ class Subject:
         grid: The rows and columns that these flows span.
         swings: Whether arms and hands turn between the views. Otherwise, they take the straight way.
         face: Their row of `Keyframe.faces`, if their face is seen in this frame.
+        hands: (m, 3, 21, 4), each of `Keyframe.hand_paths`, whoever owns it: in the first view, in the second, and now.
     """
 
     views: Sequence[Detection]
@@ -62,6 +63,7 @@ class Subject:
     grid: tuple[int, int] = (1, 1)
     swings: bool = field(default=True, kw_only=True)
     face: Float32Array | None = field(default=None, kw_only=True)
+    hands: Float32Array | None = field(default=None, kw_only=True)
 
     @property
     def box(self) -> Box:
@@ -69,8 +71,10 @@ class Subject:
         return min(lefts), min(tops), max(rights), max(bottoms)
 
     def with_doubted(self) -> Iterator[Subject]:
-        """Yield itself, and a copy that is not drawn with the limbs that were rejected, if there are any."""
+        """Yield itself, and copies that are not drawn: without the paths of hands, and with rejected limbs."""
         yield self
+        if self.hands is not None and any(view.hands for view in self.views):
+            yield self._undrawn_with([None] * len(self.views))
         if any(view.doubted is not None for view in self.views):
             yield self._undrawn_with([view.doubted for view in self.views])
 
@@ -89,7 +93,7 @@ class Subject:
     def _undrawn_with(self, keypoints: Sequence[Float32Array | None]) -> Subject:
         pairs = zip(self.views, keypoints, strict=True)
         views = [replace(view, keypoints=view.keypoints if new is None else new, number=0) for view, new in pairs]
-        return replace(self, views=views)
+        return replace(self, views=views, hands=None)
 
     def from_either_side(self) -> Iterator[Subject]:
         """Yield copies as if only one of two views had landmarks. Fingers need not be halfway between their places."""
@@ -163,7 +167,8 @@ class Subject:
         points[[view.keypoints is not None for view in self.views]] = found
         keypoints, shares = self._interpolated(points, _RIGID)
         if self.swings and len(found) > 1 and any(self.weights):
-            keypoints = turned_between(keypoints, found[0], found[1], self.weights[1] / sum(self.weights))
+            keypoints = turned_between(keypoints, found[0], found[1], share := self.weights[1] / sum(self.weights))
+            keypoints = keypoints if self.hands is None else along_paths(keypoints, np.stack(found), self.hands, share)
         keypoints[:, 2] *= shares
         keypoints[BODY] *= _ARM in parts
         keypoints[KNEE : BODY.stop, 2] *= _LEG in parts
@@ -236,7 +241,9 @@ def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:
             for index, (to_before, to_next) in enumerate(flows):
                 share = (index + 1) / len(keyframe.times)
                 sides = [(before, to_before, 1 - share), (keyframe, to_next, share)]
-                yield _frame_of(keyframe, index, _between(sides))
+                order = [0, -1, index + 1] if share <= 0.5 else [-1, 0, index + 1]
+                hands = None if keyframe.hand_paths is None else keyframe.hand_paths[:, order]
+                yield _frame_of(keyframe, index, [replace(each, hands=hands) for each in _between(sides)])
         yield _frame_of(keyframe, -1, [Subject([each], [1.0]) for each in keyframe.detections])
         before = keyframe
 

@@ -89,6 +89,11 @@ def size_of_hand(hand: Float32Array) -> float:
     return float(max(np.linalg.norm(hand[a, :2] - hand[b, :2]) * factor for a, b, factor in sides))
 
 
+def distance_of_hands(hand: Float32Array, other: Float32Array) -> float:
+    """The mean distance between the landmarks (21, 4) of two hands, in palms of the second."""
+    return float(np.linalg.norm((hand - other)[:, :2], axis=1).mean() / (size_of_hand(other) + 1e-6))
+
+
 def hands_overlap(keypoints: Float32Array) -> bool:
     """Whether both wrists of keypoints (64, 4) are seen, with their hands in one place and the fingers of either."""
     are_seen = keypoints[WRIST : WRIST + 2, 2].min() >= VISIBLE and keypoints[BODY.stop :].any()

@@ -18,6 +18,7 @@ def placed(keyframe: Keyframe, inset: Inset) -> Keyframe:
     """A refined keyframe of the picture, in the whole frame. All that it covers stays covered."""
     detections = (_placed_detection(each, keyframe.grid, inset) for each in keyframe.detections)
     flows, held, bars = keyframe.flows, keyframe.held, _bars(inset.size, inset)
+    faces, paths = keyframe.faces, keyframe.hand_paths
     return replace(
         keyframe,
         flows=None if flows is None else np.pad(flows, [(0, 0), *_bars(flows.shape[1:], inset), (0, 0)], "edge"),
@@ -25,7 +26,8 @@ def placed(keyframe: Keyframe, inset: Inset) -> Keyframe:
         detections=tuple(each for each in detections if each is not None),
         unexplained=None,
         held=None if held is None else np.stack([np.pad(~_touched(~each, inset), bars) for each in held]),
-        faces=None if keyframe.faces is None else _placed_points(keyframe.faces, [2], keyframe.grid, inset),
+        faces=None if faces is None else _placed_points(faces, [2], keyframe.grid, inset),
+        hand_paths=None if paths is None else _placed_points(paths, [3], keyframe.grid, inset),
     )
 
 

@@ -199,6 +199,8 @@ class Keyframe:
         is_relit: Whether the light has changed since the previous keyframe, as by a flash or a lamp.
         faces: (n, m, 10) float32, the `Head` of each face that is seen, at each of `times`. Spare rows are 0. None if
             there are none. The length of its `AHEAD` says how far that overrules the turn in the keyframes.
+        hand_paths: (m, 1 + n, 21, 4) float32, the keypoints of each hand that was followed: in the previous keyframe,
+            and at each of `times`. None if there are none.
     """
 
     index: int
@@ -211,6 +213,7 @@ class Keyframe:
     held: Mask | None = field(default=None, repr=False)
     is_relit: bool = False
     faces: Float32Array | None = field(default=None, repr=False)
+    hand_paths: Float32Array | None = field(default=None, repr=False)
 
     @property
     def time(self) -> float:

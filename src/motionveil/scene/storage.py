@@ -341,8 +341,9 @@ def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
         arrays["unexplained"] = np.packbits(keyframe.unexplained[::2, ::2])
     if keyframe.held is not None:
         arrays["held"] = np.packbits(keyframe.held, 2)
-    if keyframe.faces is not None:
-        arrays["faces"] = keyframe.faces.astype(np.float16)
+    for name in ("faces", "hand_paths"):
+        if getattr(keyframe, name) is not None:
+            arrays[name] = getattr(keyframe, name).astype(np.float16)
     if keyframe.flows is not None:
         # Differences between neighbouring cells compress better.
         steps, zero = np.rint(keyframe.flows * FLOW_STEPS).astype(np.int16), np.int16(0)
@@ -389,10 +390,12 @@ def decoded(index: int, data: bytes) -> Keyframe:
         detections.append(Detection(cells=cells, **floats, **record))
         if not 0 <= detections[-1].vagueness <= 1 or not np.isfinite(floats.get("poles", 0)).all():
             raise ValueError
-    if (faces := arrays.get("faces")) is not None:
-        faces = np.asarray_chkfinite(faces, np.float32).reshape(len(times), -1, len(Head._fields))
+    shapes = {"faces": (len(times), -1, len(Head._fields)), "hand_paths": (-1, 1 + len(times), 21, 4)}
+    more: dict[str, Any] = {
+        name: np.asarray_chkfinite(arrays[name], np.float32).reshape(shapes[name]) for name in shapes if name in arrays
+    }
     times, people = tuple(map(float, times)), tuple(detections)
-    return Keyframe(index, times, flows, changed, people, bool(is_fading), unexplained, held, any(is_relit), faces)
+    return Keyframe(index, times, flows, changed, people, bool(is_fading), unexplained, held, any(is_relit), **more)
 
 
 def _unpacked(bits: UInt8Array, rows: int, columns: int) -> Mask:

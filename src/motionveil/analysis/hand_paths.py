@@ -1,0 +1,60 @@
+"""What fingers do between two keyframes. A tap or a wave can begin and end there."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from functools import cache
+
+import numpy as np
+
+from .._core.types import Float32Array
+from ..networks.landmarks import LandmarkEstimator
+from ..scene.keypoints import distance_of_hands, size_of_hand
+from ..scene.scene import Keyframe
+from .keyframes import Frame
+from .landmarks import Finder
+
+_SURE = 0.8  # least confidence of each look
+_NEAR = 2.5  # palms between the ends of a path, at most
+_ARRIVED = 0.2  # palms by which it may miss its end
+_TREMBLE = 0.06, 0.12  # palms of a detour, between which it is less and less likely to be noise
+
+
+def with_hand_paths(
+    keyframe: Keyframe, before: Keyframe | None, frames: Sequence[Frame], estimator: LandmarkEstimator
+) -> Keyframe:
+    """Set `Keyframe.hand_paths`. frames: those from the keyframe before to this one.
+
+    A path counts only if it leads from a hand of one keyframe to a hand of the other. Otherwise, the network has lost
+    that hand, or slipped onto another.
+    """
+    if before is None or keyframe.flows is None or len(frames) < 3:
+        return keyframe
+    finder, paths = cache(lambda index: frames[index].finder(estimator)), list[Float32Array]()
+    starts, ends = ([hand for each in one.detections for hand in each.hands] for one in (before, keyframe))
+    for own, others, way in ((starts, ends, 1), (ends, starts, -1)):
+        for hand in own:
+            taken = [path[::way][index] for path in paths for index in (0, -1)]
+            if any(np.array_equal(hand, each) for each in taken):
+                continue
+            free = [x for x in others if not any(np.array_equal(x, each) for each in taken)]
+            path = _path(hand, free, map(finder, range(len(frames))[::way][1:]))
+            paths += [] if path is None else [path[::way]]
+    return replace(keyframe, hand_paths=np.stack(paths)) if paths else keyframe
+
+
+def _path(start: Float32Array, ends: Sequence[Float32Array], finders: Iterable[Finder]) -> Float32Array | None:
+    """A hand (21, 4), and the same in each further frame; None unless it arrives at one of several."""
+    if not (ends := [each for each in ends if distance_of_hands(start, each) < _NEAR]):
+        return None
+    hands = [start]
+    for finder in finders:
+        hand, confidence = finder.hand_again(hands[-1])
+        if not (confidence >= _SURE and np.isfinite(hand).all()):
+            return None
+        hands.append(hand)
+    end = min(ends, key=lambda each: distance_of_hands(hands[-1], each))
+    if distance_of_hands(hands[-1], end) > _ARRIVED:
+        return None
+    detours = hands - np.linspace(start, hands[-1], len(hands))
+    lengths = np.hypot(detours[..., :1], detours[..., 1:2]).max(0) / size_of_hand(start)
+    return np.asarray(np.linspace(start, end, len(hands)) + detours * np.interp(lengths, _TREMBLE, (0, 1)), np.float32)
