@@ -10,10 +10,12 @@ import pytest
 
 from motionveil import Window, analyse
 from motionveil._core.types import Float32Array, Inset, UInt8Array
-from motionveil.analysis.expressions import with_expressions, with_steady_faces
+from motionveil.analysis.expressions import with_expressions
 from motionveil.analysis.heads import head_of_face
 from motionveil.analysis.keyframes import Frame
 from motionveil.analysis.landmarks import Finder
+from motionveil.analysis.smoothing import smoothed
+from motionveil.analysis.tuning import Tuning
 from motionveil.networks.landmarks import LandmarkEstimator, Square
 from motionveil.scene.frames import scene_frames
 from motionveil.scene.keypoints import Head
@@ -58,8 +60,9 @@ def keyframes_of(estimator: Scripted, people: Sequence[Sequence[Detection]], cut
         keyframes.append(Keyframe(numbers[-1], tuple(n / 25 for n in numbers), flows, np.zeros(GRID, bool), (*found,)))
         images = {n: np.full((*GRID, 3), n, np.uint8) for n in numbers}
         frames += (Frame(n, n / 25, image, image, None, False) for n, image in images.items())
-    steady = with_steady_faces(with_expressions(keyframes, iter(frames), estimator), is_live=False)
-    return [decoded(each.index, encoded(each)) for each in steady]
+    keyframes = [*with_expressions(keyframes, iter(frames), estimator)]
+    pairs = zip(keyframes, smoothed(keyframes, Tuning(), is_live=True), strict=True)
+    return [decoded(each.index, encoded(replace(each, faces=steady.faces))) for each, steady in pairs]
 
 
 def heads_in(keyframes: Sequence[Keyframe], subject: int = 0) -> list[Head]:
@@ -139,6 +142,15 @@ def test_a_head_does_not_jerk_when_its_face_is_lost() -> None:
     yaws = yaws_in([(OPEN, 0)] * 14 + [None] * 17, [15])
     assert (yaws[0], yaws[-1]) == pytest.approx((15, 0), abs=0.5)
     assert abs(np.diff(yaws)).max() < 4
+
+
+def test_a_turn_is_not_smoothed_across_a_cut() -> None:
+    heads = heads_in(keyframes_of(Scripted([(OPEN, 0)] * 12, yaws=[15] * 6 + [-15] * 6), [[person(60)]] * 4, cut=2))
+    assert [abs(each.ahead_x) for each in heads] == pytest.approx([np.sin(np.radians(15))] * 12, abs=0.01)
+
+
+def test_a_face_that_the_network_never_confirms_is_not_stored() -> None:
+    assert all(each.faces is None for each in keyframes_of(Scripted([None] * 6), [[person(60)]] * 2))
 
 
 def test_a_face_does_not_overrule_a_quite_different_turn() -> None:

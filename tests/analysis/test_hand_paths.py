@@ -2,16 +2,18 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-from motionveil import Window, analyse
-from motionveil._core.types import BODY_PARTS, Float32Array, Inset, UInt8Array
+from motionveil import Where, Window, analyse
+from motionveil._core.types import BODY_PARTS, Clip, Float32Array, Inset, UInt8Array
 from motionveil.analysis.hand_paths import with_hand_paths
 from motionveil.analysis.keyframes import Frame
 from motionveil.networks.landmarks import LandmarkEstimator
+from motionveil.rendering.selection import Selection
 from motionveil.scene.frames import scene_frames
 from motionveil.scene.keypoints import HANDS, KEYPOINTS, size_of_hand
 from motionveil.scene.placement import placed
@@ -58,8 +60,8 @@ def keyframes_of(estimator: Scripted, first: Detection, last: Detection) -> list
     return [before, decoded(5, encoded(with_hand_paths(keyframe, before, frames, estimator)))]
 
 
-def bends_in(keyframes: Sequence[Keyframe], side: int = 0, subject: int = 0) -> list[int]:
-    people = ([*each.subjects[0].with_doubted()][subject] for each in scene_frames(keyframes))
+def bends_in(keyframes: Sequence[Keyframe], side: int = 0) -> list[int]:
+    people = (each.subjects[0] for each in scene_frames(keyframes))
     hands = (np.array(each.keypoints())[HANDS[side]] for each in people)
     return [round((each - hand())[TIP, 1] - (each - hand())[0, 1]) for each in hands]
 
@@ -69,14 +71,21 @@ def tapping() -> list[Keyframe]:
 
 
 def test_a_tap_between_keyframes_is_drawn_on_its_own_hand() -> None:
-    estimator = Scripted([hand(60 + 2 * n) for n in range(6)], [hand(180, each) for each in TAP])
-    keyframes = keyframes_of(estimator, person(hand(), hand(180)), person(hand(70), hand(180)))
+    estimator = Scripted([hand()] * 6, [hand(150 + 6 * n, each) for n, each in enumerate(TAP)])
+    keyframes = keyframes_of(estimator, person(hand(), hand(150)), person(hand(), hand(180)))
     assert (bends_in(keyframes, 0), bends_in(keyframes, 1)) == ([0] * 6, [*TAP])
     assert len(np.array(keyframes[1].hand_paths)) == 2
 
 
-def test_the_straight_way_stays_covered() -> None:
-    assert bends_in(tapping(), subject=-1) == [0] * 6 != bends_in(tapping())
+@pytest.mark.parametrize("part", ["hand", "person"])
+def test_a_hand_that_swings_out_is_covered_there_and_on_the_straight_way(part: str) -> None:
+    ends, frames = replace(person(hand()), cells=person().cells[118:122, 58:62]), np.zeros((6, *GRID, 3), np.uint8)
+    keyframes = keyframes_of(Scripted([hand(each) for each in (60, 120, 180, 180, 120, 60)]), ends, ends)
+    labels = BODY_PARTS if part == "person" else [part]
+    selection = Selection(Where(part), live=lambda *_: iter(keyframes), labels=labels)
+    cover = next(selection.stream([Clip(frames, 0, tuple(Fraction(n, 25) for n in range(6)))]))[2]
+    for x in (60, 180):
+        assert cover[*hand(x)[:, 1::-1].astype(int).T].all()
 
 
 def test_a_finger_does_not_tremble() -> None:

@@ -88,7 +88,7 @@ def _faces_in(views: Sequence[_View], keyframe: Keyframe, known: Iterable[_Face]
     for head in (Head(*np.array(each.head).tolist()) for each in keyframe.detections if has_face(each)):
         if views[-1].wants(head):  # the network doubts a face in so rough a square, but locates it
             points, _ = views[-1].finder.fine_face(square_of_head(head))
-            _follow(_Face(square_of_face(points), head), views[::-1])
+            _follow(_Face(square_of_face(points), head, _MISSES), views[::-1])
     return [each.faces for each in views]
 
 
@@ -130,10 +130,10 @@ def expression_of(face: Float32Array, last: Head) -> tuple[float, float]:
     return CONFIRMED * float(lids > _LIDS[0 if last.eyes else 1]), float(mouth)
 
 
-def with_steady_faces(keyframes: Iterable[Keyframe], *, is_live: bool) -> Iterator[Keyframe]:
+def with_steady_faces(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
     """Smooth the turns in `Keyframe.faces`, and fade them in and out where a face is found and lost."""
     keyframes, copies = fork(keyframes)
-    frames = starmap(_steadied, with_context(_moments(copies), _FADE, waits=not is_live))
+    frames = starmap(_steadied, with_context(_moments(copies), _FADE))
     return (replace(each, faces=_table_of([*islice(frames, len(each.times))])) for each in keyframes)
 
 

@@ -56,5 +56,5 @@ def _path(start: Float32Array, ends: Sequence[Float32Array], finders: Iterable[F
     if distance_of_hands(hands[-1], end) > _ARRIVED:
         return None
     detours = hands - np.linspace(start, hands[-1], len(hands))
-    lengths = np.hypot(detours[..., :1], detours[..., 1:2]).max(0) / size_of_hand(start)
+    lengths = np.hypot(detours[..., :1], detours[..., 1:2]).max(0) / max(1, size_of_hand(start))
     return np.asarray(np.linspace(start, end, len(hands)) + detours * np.interp(lengths, _TREMBLE, (0, 1)), np.float32)

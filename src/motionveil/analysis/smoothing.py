@@ -65,10 +65,11 @@ Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
 def smoothed(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = False) -> Iterator[Keyframe]:
     """Yield keyframes whose landmarks last, and agree with those of the same track before and after."""
-    complete, others = fork(with_steady_faces(keyframes, is_live=is_live))
-    return map(
-        with_slivers_of, _with_guesses(map(without_slivers, others), tuning, is_live=is_live), complete, strict=False
-    )
+    complete, others = fork(keyframes)
+    refined = _with_guesses(map(without_slivers, others), tuning, is_live=is_live)
+    # Side by side, their delays do not add up.
+    for keyframe, original in zip(refined, with_steady_faces(complete), strict=True):
+        yield replace(with_slivers_of(keyframe, original), faces=original.faces)
 
 
 def _with_guesses(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> Iterator[Keyframe]:

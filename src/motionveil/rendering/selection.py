@@ -278,7 +278,8 @@ class Selection:
             kept |= cells_of(map(Detection.as_drawn, seen), grid, HEAD) & ~cells_of(others, grid, _ALL)
         what = np.zeros(grid, np.uint8)
         silhouettes = _silhouettes((each for person in people for each in person.with_doubted()), grid, parts)
-        possible = [*silhouettes]
+        interpolated = (each for person in people for each in person.without_paths())
+        possible = [*silhouettes, *_silhouettes(interpolated, grid, parts)]
         if len(parts) < len(BODY_PARTS):  # landmarks add to single parts
             sides = (each for person in people if "hand" in self.labels for each in person.from_either_side())
             former = (each for person in people if {*parts} - {*HEAD} for each in person.as_discarded())
@@ -289,7 +290,7 @@ class Selection:
             covered |= cells_of((Detection(*each.box[:2], each.parts, 0) for each in possible), grid, parts, margin)
         else:
             silhouettes = [with_head_on_shoulders(each) if each.number else each for each in silhouettes]
-            possible += [new for new, old in zip(silhouettes, possible, strict=True) if new is not old]
+            possible += [new for new in silhouettes if all(new is not old for old in possible)]
         for each in possible:
             cover_landmarks(covered, each)
         if len(parts) == len(BODY_PARTS):

@@ -8,7 +8,7 @@ from .keypoints import BODY, ELBOW, HANDS, HIP, WRIST, distance_of_hands
 
 _SPACE = [0, 1, 3]  # the columns of x, y and depth
 _DEPTH = 0.5  # factor of the depths of the pose network, which exaggerates them
-_SAME = 0.3  # palms by which the end of a path may differ from a hand
+ON_PATH = 0.3  # palms by which the end of a path may differ from a hand
 _STRETCH = 4.0  # by which a bone is lengthened at most; between opposite directions, its own is unknown
 
 
@@ -35,8 +35,8 @@ def along_paths(between: Float32Array, ends: Float32Array, paths: Float32Array, 
     """
     keypoints = between.copy()
     for hand in (each for each in HANDS if ends[:, each].any((1, 2)).all()):
-        errors = [max(map(distance_of_hands, path[:2], ends[:, hand])) for path in paths]
-        if min(errors, default=_SAME) < _SAME:
+        errors = [max(map(distance_of_hands, path[:2], ends[:, hand], strict=True)) for path in paths]
+        if min(errors, default=ON_PATH) < ON_PATH:
             path = paths[np.argmin(errors)]
             first, second = ends[:, hand] - path[:2]
             keypoints[hand, _SPACE] = (path[2] + first + share * (second - first))[:, _SPACE]

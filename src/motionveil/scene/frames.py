@@ -10,7 +10,7 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Mask, Silhouette, UInt8Array
 from ..imaging import distance_transform
-from .bones import along_paths, turned_between
+from .bones import ON_PATH, along_paths, turned_between
 from .keypoints import (
     AHEAD,
     ANKLE,
@@ -25,6 +25,7 @@ from .keypoints import (
     VISIBLE,
     WRIST,
     Head,
+    distance_of_hands,
     reach_of,
     size_of_hand,
     unit,
@@ -52,9 +53,9 @@ class Subject:
         weights: Their shares, by distance in time. The sum is below 1 if one of the keyframes lacks the subject.
         flows: For each view, the flow (h, w, 2) to its keyframe, where its landmarks still are. Empty in a keyframe.
         grid: The rows and columns that these flows span.
-        swings: Whether arms and hands turn between the views. Otherwise, they take the straight way.
+        swings: Whether arms and hands turn, or follow their paths. Otherwise, they take the straight way.
         face: Their row of `Keyframe.faces`, if their face is seen in this frame.
-        hands: (m, 3, 21, 4), each of `Keyframe.hand_paths`, whoever owns it: in the first view, in the second, and now.
+        hands: (m, 3, 21, 4), their own `Keyframe.hand_paths`, if any: in the first view, in the second, and now.
     """
 
     views: Sequence[Detection]
@@ -71,12 +72,15 @@ class Subject:
         return min(lefts), min(tops), max(rights), max(bottoms)
 
     def with_doubted(self) -> Iterator[Subject]:
-        """Yield itself, and copies that are not drawn: without the paths of hands, and with rejected limbs."""
+        """Yield itself, and a copy that is not drawn with the limbs that were rejected, if there are any."""
         yield self
-        if self.hands is not None and any(view.hands for view in self.views):
-            yield self._undrawn_with([None] * len(self.views))
         if any(view.doubted is not None for view in self.views):
             yield self._undrawn_with([view.doubted for view in self.views])
+
+    def without_paths(self) -> Iterator[Subject]:
+        """Yield a copy that is not drawn, with hands that are interpolated, if any were followed."""
+        if self.hands is not None:
+            yield self._undrawn_with([None] * len(self.views))
 
     def as_discarded(self) -> Iterator[Subject]:
         """Yield copies that are not drawn, with each pose that was given up, and the nearest in the other view."""
@@ -242,10 +246,15 @@ def scene_frames(keyframes: Iterable[Keyframe]) -> Iterator[SceneFrame]:
                 share = (index + 1) / len(keyframe.times)
                 sides = [(before, to_before, 1 - share), (keyframe, to_next, share)]
                 order = [0, -1, index + 1] if share <= 0.5 else [-1, 0, index + 1]
-                hands = None if keyframe.hand_paths is None else keyframe.hand_paths[:, order]
-                yield _frame_of(keyframe, index, [replace(each, hands=hands) for each in _between(sides)])
+                paths = [] if keyframe.hand_paths is None else [*keyframe.hand_paths[:, order]]
+                yield _frame_of(keyframe, index, [_with_paths(each, paths) for each in _between(sides)])
         yield _frame_of(keyframe, -1, [Subject([each], [1.0]) for each in keyframe.detections])
         before = keyframe
+
+
+def _with_paths(subject: Subject, paths: Sequence[Float32Array]) -> Subject:
+    own = [path for path in paths if any(distance_of_hands(path[0], x) < ON_PATH for x in subject.views[0].hands)]
+    return replace(subject, hands=np.stack(own)) if own else subject
 
 
 def _frame_of(keyframe: Keyframe, index: int, subjects: Sequence[Subject]) -> SceneFrame:
