@@ -10,7 +10,7 @@ import pytest
 
 from motionveil import Where, Window, analyse
 from motionveil._core.types import BODY_PARTS, Clip, Float32Array, Inset, UInt8Array
-from motionveil.analysis.hand_paths import with_hand_paths
+from motionveil.analysis.hand_paths import with_hand_paths, without_finger_spikes
 from motionveil.analysis.keyframes import Frame
 from motionveil.networks.landmarks import LandmarkEstimator
 from motionveil.rendering.selection import Selection
@@ -21,7 +21,7 @@ from motionveil.scene.scene import Detection, Keyframe
 from motionveil.scene.storage import decoded, encoded
 
 GRID, TIP, THUMB = (160, 240), 8, 4
-TAP = 0, 20, 30, 10, 0, 0  # cells by which the tip of the index finger is off its place in each frame
+TAP = 0, 10, 30, 30, 0, 0  # cells by which the tip of the index finger is off its place in each frame
 
 
 def hand(x: float = 60, bend: float = 0) -> Float32Array:
@@ -57,7 +57,7 @@ def keyframes_of(estimator: Scripted, first: Detection, last: Detection) -> list
     frames = [Frame(n, n / 25, image, image, None, False) for n, image in enumerate(images)]
     before = Keyframe(0, (0,), None, still, (first,))
     keyframe = Keyframe(5, tuple(x.time for x in frames[1:]), np.zeros((5, 32, 48, 2), np.float32), still, (last,))
-    return [before, decoded(5, encoded(with_hand_paths(keyframe, before, frames, estimator)))]
+    return [decoded(x.index, encoded(x)) for x in (before, with_hand_paths(keyframe, before, frames, estimator))]
 
 
 def bends_in(keyframes: Sequence[Keyframe], side: int = 0) -> list[int]:
@@ -88,6 +88,16 @@ def test_a_hand_that_swings_out_is_covered_there_and_on_the_straight_way(part: s
         assert cover[*hand(x)[:, 1::-1].astype(int).T].all()
 
 
+@pytest.mark.parametrize("index", [2, 5], ids=["between keyframes", "in a keyframe"])
+def test_a_finger_does_not_jump_out_for_one_frame(index: int) -> None:
+    hands = [hand(bend=30 * (n == index)) for n in range(6)]
+    first, middle = keyframes_of(Scripted(hands), person(hands[0]), person(hands[5]))
+    _, last = keyframes_of(Scripted([hand()] * 6), person(hands[5]), person(hand()))
+    keyframes = [*without_finger_spikes([first, middle, replace(last, index=10)])]
+    assert bends_in(keyframes) == [0] * 11
+    assert any(np.allclose(each[HANDS[0]], hands[5], atol=0.1) for each in keyframes[1].detections[0].poses)
+
+
 def test_a_finger_does_not_tremble() -> None:
     keyframes = keyframes_of(Scripted([hand(bend=n % 2) for n in (0, 1, 2, 3, 4, 6)]), person(hand()), person(hand()))
     assert keyframes[1].hand_paths is not None
@@ -106,7 +116,7 @@ def test_a_hand_that_is_lost_on_the_way_there_is_followed_back() -> None:
 
 def test_a_path_moves_with_the_ends_that_refinement_has_moved_but_not_to_another_hand() -> None:
     first, last = tapping()
-    assert bends_in([first, replace(last, detections=(person(hand(bend=5)),))]) == [0, 21, 32, 13, 4, 5]
+    assert bends_in([first, replace(last, detections=(person(hand(bend=5)),))]) == [0, 11, 32, 33, 4, 5]
     assert bends_in([first, replace(last, detections=(person(hand(90)),))]) == [0] * 6
 
 

@@ -27,7 +27,7 @@ from .expressions import with_expressions
 from .foreground import Footage, with_lost_people, with_lost_tracks
 from .gaps import carried
 from .groups import regrouped
-from .hand_paths import with_hand_paths
+from .hand_paths import with_hand_paths, without_finger_spikes
 from .held import with_held
 from .keyframes import (
     Change,
@@ -110,6 +110,9 @@ class Analyser:
 
     def keyframes(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         """Yield the tracked keyframes of a video, without refinement."""
+        return without_finger_spikes(self._at_second_look(clips))
+
+    def _at_second_look(self, clips: Iterable[Clip]) -> Iterator[Keyframe]:
         if self.people is None or self.landmarks is None:
             yield from self._at_first_look(self._frames(clips))
             return

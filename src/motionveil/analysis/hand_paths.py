@@ -1,22 +1,25 @@
 """What fingers do between two keyframes. A tap or a wave can begin and end there."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
+from itertools import product
 
 import numpy as np
 
 from .._core.types import Float32Array
 from ..networks.landmarks import LandmarkEstimator
-from ..scene.keypoints import distance_of_hands, size_of_hand
-from ..scene.scene import Keyframe
+from ..scene.keypoints import BODY, HANDS, distance_of_hands, size_of_hand
+from ..scene.scene import Detection, Keyframe
 from .keyframes import Frame
 from .landmarks import Finder
+from .plausibility import with_covered
 
 _SURE = 0.8  # least confidence of each look
 _NEAR = 2.5  # palms between the ends of a path, at most
 _ARRIVED = 0.2  # palms by which it may miss its end
 _TREMBLE = 0.06, 0.12  # palms of a detour, between which it is less and less likely to be noise
+_SPIKE = 0.2  # palms from which a finger in a keyframe is moved to where it is just before and after
 
 
 def with_hand_paths(
@@ -55,6 +58,46 @@ def _path(start: Float32Array, ends: Sequence[Float32Array], finders: Iterable[F
     end = min(ends, key=lambda each: distance_of_hands(hands[-1], each))
     if distance_of_hands(hands[-1], end) > _ARRIVED:
         return None
+    hands[1:-1] = map(_median, hands, hands[1:], hands[2:], strict=False)
     detours = hands - np.linspace(start, hands[-1], len(hands))
     lengths = np.hypot(detours[..., :1], detours[..., 1:2]).max(0) / max(1, size_of_hand(start))
     return np.asarray(np.linspace(start, end, len(hands)) + detours * np.interp(lengths, _TREMBLE, (0, 1)), np.float32)
+
+
+def _median(before: Float32Array, now: Float32Array, after: Float32Array) -> Float32Array:
+    """A hand (21, 4) between two others. No finger moves out and back within a single frame."""
+    points = np.stack([before, now, after])[..., :2]
+    aligned = points - np.median(points - now[:, :2], 1, keepdims=True)
+    return np.column_stack([np.median(aligned, 0), now[:, 2:]])
+
+
+def without_finger_spikes(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
+    """Apply `_median` where two paths meet in a keyframe. Fingers stay covered where they were found."""
+    last = None
+    for keyframe in keyframes:
+        if last is not None:
+            last, keyframe = _joined(last, keyframe)
+            yield last
+        last = keyframe
+    yield from filter(None, [last])
+
+
+def _joined(keyframe: Keyframe, following: Keyframe) -> tuple[Keyframe, Keyframe]:
+    if keyframe.hand_paths is None or following.hand_paths is None:
+        return keyframe, following
+    arriving, leaving = keyframe.hand_paths.copy(), following.hand_paths.copy()
+
+    def steadied(person: Detection) -> Detection:
+        former, keypoints = np.array(person.keypoints), np.array(person.keypoints)
+        for hand, one, two in product((keypoints[each] for each in HANDS), arriving, leaving):
+            if np.array_equal(hand, one[-1]) and np.array_equal(hand, two[0]):
+                median = _median(one[-2], hand, two[1])
+                if np.hypot(*(median - hand)[:, :2].T).max() > _SPIKE * size_of_hand(hand):
+                    hand[:] = one[-1] = two[0] = median
+        if np.array_equal(keypoints, former):
+            return person
+        former[BODY] = 0
+        return replace(with_covered(person, former, None, keyframe.grid), keypoints=keypoints)
+
+    people = tuple(steadied(each) if each.hands else each for each in keyframe.detections)
+    return replace(keyframe, detections=people, hand_paths=arriving), replace(following, hand_paths=leaving)
