@@ -9,11 +9,11 @@ import numpy as np
 
 from .._core.types import Float32Array
 from ..networks.landmarks import LandmarkEstimator
-from ..scene.keypoints import BODY, HANDS, distance_of_hands, size_of_hand
+from ..scene.keypoints import HANDS, distance_of_hands, size_of_hand
 from ..scene.scene import Detection, Keyframe
 from .keyframes import Frame
 from .landmarks import Finder
-from .plausibility import with_covered
+from .poses.hands import with_former_fingers
 
 _SURE = 0.8  # least confidence of each look
 _NEAR = 2.5  # palms between the ends of a path, at most
@@ -88,16 +88,13 @@ def _joined(keyframe: Keyframe, following: Keyframe) -> tuple[Keyframe, Keyframe
     arriving, leaving = keyframe.hand_paths.copy(), following.hand_paths.copy()
 
     def steadied(person: Detection) -> Detection:
-        former, keypoints = np.array(person.keypoints), np.array(person.keypoints)
+        keypoints = np.array(person.keypoints)
         for hand, one, two in product((keypoints[each] for each in HANDS), arriving, leaving):
             if np.array_equal(hand, one[-1]) and np.array_equal(hand, two[0]):
                 median = _median(one[-2], hand, two[1])
                 if np.hypot(*(median - hand)[:, :2].T).max() > _SPIKE * size_of_hand(hand):
                     hand[:] = one[-1] = two[0] = median
-        if np.array_equal(keypoints, former):
-            return person
-        former[BODY] = 0
-        return replace(with_covered(person, former, None, keyframe.grid), keypoints=keypoints)
+        return replace(with_former_fingers(person, keypoints, keyframe.grid), keypoints=keypoints)
 
     people = tuple(steadied(each) if each.hands else each for each in keyframe.detections)
     return replace(keyframe, detections=people, hand_paths=arriving), replace(following, hand_paths=leaving)

@@ -29,7 +29,7 @@ def with_exact_hands(keyframe: Keyframe, finder: Finder) -> Keyframe:
             if keypoints[group].any():
                 others = [each for each in hands if not is_same_hand(each, keypoints[group])]
                 keypoints[group], doubts[side] = _settled(keypoints[group], others, finder)
-        return replace(_with_former_fingers(person, keypoints, finder.grid), keypoints=_ordered(keypoints, doubts))
+        return replace(with_former_fingers(person, keypoints, finder.grid), keypoints=_ordered(keypoints, doubts))
 
     return replace(keyframe, detections=tuple(measured(each) if each.hands else each for each in keyframe.detections))
 
@@ -47,7 +47,7 @@ def _settled(found: Float32Array, others: Sequence[Float32Array], finder: Finder
     return hand, doubt
 
 
-def _with_former_fingers(person: Detection, keypoints: Float32Array, grid: tuple[int, int]) -> Detection:
+def with_former_fingers(person: Detection, keypoints: Float32Array, grid: tuple[int, int]) -> Detection:
     """Somebody whose fingers stay covered if new keypoints (64, 4) move any. A blurred thumb may be in both places."""
     former = np.array(person.keypoints)
     if all(abs(keypoints - former)[each, :2].max() <= _LITTLE * size_of_hand(former[each]) for each in HANDS):
