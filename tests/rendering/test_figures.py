@@ -78,11 +78,17 @@ def block(part: str, keypoints: np.ndarray | None = None, head: Head | None = No
 
 
 def picture_of(
-    parts: np.ndarray, keypoints: np.ndarray | None = None, head: Head | None = None, side: int = 200
+    parts: np.ndarray,
+    keypoints: np.ndarray | None = None,
+    head: Head | None = None,
+    side: int = 200,
+    *,
+    has_arms: bool = True,
 ) -> np.ndarray:
     """The picture of a figure with a blue top. parts: (160, 160)."""
     values = None if head is None else np.array(head, np.float32)
     person = Silhouette(1, (20, 20, 180, 180), (side, side), (parts > 0).astype(np.float32), parts, keypoints, values)
+    person = person._replace(has_arms=has_arms)
     picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
     cloth.advance(person, None, 0.0)
     for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
@@ -168,14 +174,12 @@ def test_a_raised_arm_hides_the_head_only_if_it_is_nearer(depth: float, is_in_fr
     assert (blue > red) == is_in_front
 
 
-@pytest.mark.parametrize(
-    ("side", "part", "has_neck"), [(180, "torso", True), (300, "torso", False), (300, "hair", True)]
-)
-def test_a_head_at_the_lower_edge_or_alone_does_not_float(side: int, part: str, has_neck: bool) -> None:
+@pytest.mark.parametrize(("side", "part"), [(180, "torso"), (300, "torso"), (300, "hair")])
+def test_a_head_keeps_its_neck_without_a_body(side: int, part: str) -> None:
     parts = np.full((160, 160), 1 + BODY_PARTS.index("hair"), np.uint8)
     parts[136:] = 1 + BODY_PARTS.index(part)
     parts[136:, :75] = parts[136:, 85:] = 0
-    assert picture_of(parts, head=Head(100, 80, 60, 0, 1, 0, 0, -1), side=side)[175, 80].any() == has_neck
+    assert picture_of(parts, head=Head(100, 80, 60, 0, 1, 0, 0, -1), side=side)[175, 80].any()
 
 
 def test_a_close_up_has_shoulders_that_the_parts_miss() -> None:
@@ -184,9 +188,19 @@ def test_a_close_up_has_shoulders_that_the_parts_miss() -> None:
 
 
 def test_a_head_alone_has_a_neck_but_no_scraps_of_cloth() -> None:
-    picture = block("hair", head=Head(100, 70, 40, 0, 1, 0, 0, -1))
+    parts = np.full((160, 160), 1 + BODY_PARTS.index("hair"), np.uint8)
+    picture = picture_of(parts, head=Head(100, 70, 40, 0, 1, 0, 0, -1), has_arms=False)
     assert picture[130, 100].any()
     assert (picture[..., 0] >= picture[..., 2]).all()
+
+
+@pytest.mark.parametrize("cells_of_torso", [0, 1])
+def test_a_bust_that_the_parts_take_for_a_head_keeps_its_body(cells_of_torso: int) -> None:
+    parts = np.zeros((160, 160), np.uint8)
+    parts[:, 50:110] = 1 + BODY_PARTS.index("hair")
+    parts[100, 80 : 80 + cells_of_torso] = 1 + BODY_PARTS.index("torso")
+    red, _, blue = picture_of(parts, head=Head(100, 45, 18, 0, 1, 0, 0, -1), side=400)[110, 100].tolist()
+    assert blue > red + 50
 
 
 @pytest.mark.parametrize("rest", ["arm", "torso"])

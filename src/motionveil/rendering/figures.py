@@ -160,10 +160,11 @@ def _body(person: Silhouette, pose: Posture, outfit: Outfit, cloth: Cloth, scale
     shape = shape if is_lone_hand(person) else in_one_piece(shape, size, sigma)
     if lacks_legs and not is_lone_hand(person):
         add_shoes_at_ends(colours, shape, cloth.waist, window, person.grid)
-    if pose.head is not None and (neck := neck_of(pose.head, pose, person, shape, window)) is not None:
-        shape, skin = (cv2.max(each, blurred(neck, sigma)) for each in (shape, skin))
-    if head is not None and is_head_alone(person) and not least:  # it wears nothing
-        shape, skin = skin, np.full_like(skin, 255)
+    if head is not None:
+        neck = blurred(neck_of(head, pose, person, shape, window), sigma)
+        shape, skin = cv2.max(shape, neck), cv2.max(skin, neck)
+        if is_head_alone(person):  # it wears nothing
+            shape, skin = skin, np.full_like(skin, 255)
     light = _light(shape, pose, cloth, window)
     folds = cv2.multiply(cloth.sample(window), _hems(colours, skin, outfit, size), scale=1 / 255)
     pixels = cv2.multiply(blurred(colours, 0.8), cv2.merge([cv2.convertScaleAbs(light * folds)] * 3), scale=1 / 128)
