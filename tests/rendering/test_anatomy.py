@@ -83,3 +83,10 @@ def test_the_far_arm_goes_behind_a_partner(depth: float, radius: float, is_hidde
     partner = standing(shift=55)._replace(head=head)
     _, green, blue = drawn(partner, standing(keypoints=keypoints, number=2))[140, 231]
     assert (blue > green) == is_hidden
+
+
+def test_the_neck_of_a_head_that_is_misread_leads_to_its_shoulders() -> None:
+    upside_down = np.array(Head(180, 55, 17, 0, -1, 0, 0, -1), np.float32)
+    picture = drawn(standing()._replace(head=upside_down))
+    assert not picture[26, 180].any()
+    assert picture[55:100, 180].any(1).all()

@@ -83,12 +83,12 @@ def picture_of(
     head: Head | None = None,
     side: int = 200,
     *,
-    has_arms: bool = True,
+    has_trunk: bool = True,
 ) -> np.ndarray:
     """The picture of a figure with a blue top. parts: (160, 160)."""
     values = None if head is None else np.array(head, np.float32)
     person = Silhouette(1, (20, 20, 180, 180), (side, side), (parts > 0).astype(np.float32), parts, keypoints, values)
-    person = person._replace(has_arms=has_arms)
+    person = person._replace(has_trunk=has_trunk)
     picture, cloth = np.zeros((200, 200, 3), np.uint8), Cloth(draw_texture(np.random.default_rng(0)), person)
     cloth.advance(person, None, 0.0)
     for layer in layers_of(person, [], Outfit((0, 0, 200), (0, 0, 200)), cloth, Heads(), 1.0):
@@ -189,7 +189,7 @@ def test_a_close_up_has_shoulders_that_the_parts_miss() -> None:
 
 def test_a_head_alone_has_a_neck_but_no_scraps_of_cloth() -> None:
     parts = np.full((160, 160), 1 + BODY_PARTS.index("hair"), np.uint8)
-    picture = picture_of(parts, head=Head(100, 70, 40, 0, 1, 0, 0, -1), has_arms=False)
+    picture = picture_of(parts, head=Head(100, 70, 40, 0, 1, 0, 0, -1), has_trunk=False)
     assert picture[130, 100].any()
     assert (picture[..., 0] >= picture[..., 2]).all()
 

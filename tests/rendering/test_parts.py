@@ -10,6 +10,7 @@ from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
+from motionveil.rendering.necks import is_head_alone
 from motionveil.rendering.outlines import continued_behind
 from motionveil.rendering.selection import Selection, Where, _Choice
 from motionveil.scene.frames import SceneFrame, Subject
@@ -154,3 +155,12 @@ def test_a_shin_is_joined_to_its_body_behind_a_nearer_person() -> None:
     cells[:50], cells[110:, 8:22] = TORSO, 1 + BODY_PARTS.index("leg")
     nearer = silhouette_of(Detection(2, 52, np.full((60, 60), TORSO, np.uint8), 0.9))
     assert continued_behind(silhouette_of(Detection(2, 2, cells, 0.9)), [nearer]).shares[5:135, 17].all()
+
+
+@pytest.mark.parametrize("more", [[], ["arm"], ["arm", "torso"]])
+@pytest.mark.parametrize("is_hand", [False, True])
+def test_a_head_is_alone_unless_its_trunk_is_hidden_too(more: list[str], is_hand: bool) -> None:
+    head = replace(bust(), cells=bust().cells[:22], is_hand=is_hand)
+    person = Subject([head], [1.0]).silhouette(GRID, [*HEAD, *(1 + BODY_PARTS.index(each) for each in more)])
+    assert person is not None
+    assert is_head_alone(person) == ("torso" not in more)

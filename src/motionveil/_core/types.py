@@ -76,6 +76,7 @@ class Silhouette(NamedTuple):
         vagueness: See `Detection`.
         has_arms: False if their real arms stay visible.
         poles: See `Detection`.
+        has_trunk: False if their real trunk stays visible.
     """
 
     number: int
@@ -88,6 +89,7 @@ class Silhouette(NamedTuple):
     vagueness: float = 0.0
     has_arms: bool = True
     poles: Float32Array | None = None
+    has_trunk: bool = True
 
 
 class Inset(NamedTuple):

@@ -49,21 +49,22 @@ def _stretch(pose: Posture, head: Head) -> float:
 
 def is_head_alone(person: Silhouette) -> bool:
     """Whether only somebody's head is hidden. The parts alone cannot tell: they can take a whole bust for a head."""
-    return not person.has_arms and bool(has_values(person.parts, (0, *HEAD)).all())
+    return not person.has_trunk and bool(has_values(person.parts, (0, *HEAD)).all())
 
 
 def neck_of(head: Head, pose: Posture, person: Silhouette, shape: UInt8Array, window: Window) -> UInt8Array:
     """The mask of a neck from a head to the body below it, in the frame or just beyond; a short one without any."""
     centre = complex(head.x, head.y)
     below = centre + head.radius * (1.9 * direction(complex(*head[3:5])) - 0.35 * complex(*head[5:7]))
-    short = Stroke([centre, 0.3 * centre + 0.7 * below], [0.55 * head.radius] * 2)
+    radii, short = [0.55 * head.radius] * 2, 0.3 * centre + 0.7 * below
     if is_head_alone(person):  # the body is not known, and what is left of the mask comes and goes
-        return window.mask([short])
+        return window.mask([Stroke([centre, short], radii)])
     below += _stretch(pose, head) * (pose.spine[0] - below)
     near = cv2.moments(cv2.min(window.mask([Stroke([below] * 2, [head.radius] * 2)]), shape))
     if near["m00"] < 25 * (head.radius * window.scale) ** 2:
         is_cut = person.box[3] >= person.grid[0] and below.imag + head.radius / 2 > person.grid[0] and head.down_y > 0.8
-        return window.mask([short._replace(points=[centre, below]) if is_cut else short])
+        end = centre + 1.3 * head.radius * direction(pose.spine[0] - centre) if pose.sides else short
+        return window.mask([Stroke([centre, below if is_cut else end], radii)])
     body = window.origin + complex(near["m10"], near["m01"]) / near["m00"] / window.scale
     end = centre + 1.3 * head.radius * direction(body + below - 2 * centre)
     return window.mask([Stroke([centre, end], [0.55 * head.radius, 0.6 * head.radius])])

@@ -35,7 +35,7 @@ from .motion import displacements, flow_at, grown, is_small, moved, step_between
 from .scene import AREA, FRINGE, HEAD, Box, Detection, Keyframe, has_values, shared_cells
 from .storage import Scene
 
-_HAND, _ARM, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "leg"))
+_HAND, _ARM, _TORSO, _LEG = (1 + BODY_PARTS.index(name) for name in ("hand", "arm", "torso", "leg"))
 _LIMB = 0.06  # its radius, relative to the root of the area of a body
 _AGREEING = 0.7, 0.9  # cosines of the angle between two estimates of a turn
 _RIGID = (
@@ -125,9 +125,9 @@ class Subject:
         head = None if set(HEAD).isdisjoint(parts) else self.head()
         vagueness = float(np.average([view.vagueness for view in self.views], weights=self.weights))
         number = 0 if self.views[0].is_glimpse else self.views[0].number
-        has_arms = _ARM in parts or self.views[0].is_hand
+        has_arms, has_trunk = _ARM in parts or self.views[0].is_hand, _TORSO in parts
         poles = next((view.poles for view in self.views if view.poles is not None), None)
-        return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness, has_arms, poles)
+        return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness, has_arms, poles, has_trunk)
 
     def _marked(self, box: Box, parts: Collection[int]) -> UInt8Array:
         """The cells in a box at which landmarks show the head, a hand or a leg. Masks often lack their names."""
