@@ -11,7 +11,9 @@ from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.focus import Figure, Focus
 from motionveil.rendering.heads import Heads
-from motionveil.rendering.necks import with_head_on_shoulders
+from motionveil.rendering.layers import Window
+from motionveil.rendering.necks import neck_of, with_head_on_shoulders
+from motionveil.rendering.posture import posture_of
 from motionveil.scene.frames import Subject
 from motionveil.scene.keypoints import HIP, KNEE, Head
 from motionveil.scene.scene import FRINGE
@@ -86,7 +88,8 @@ def test_the_far_arm_goes_behind_a_partner(depth: float, radius: float, is_hidde
 
 
 def test_the_neck_of_a_head_that_is_misread_leads_to_its_shoulders() -> None:
-    upside_down = np.array(Head(180, 55, 17, 0, -1, 0, 0, -1), np.float32)
-    picture = drawn(standing()._replace(head=upside_down))
-    assert not picture[26, 180].any()
-    assert picture[55:100, 180].any(1).all()
+    tilted = np.array(Head(180, 55, 17, 0.8, -0.6, 0, 0, -1), np.float32)
+    person = standing()._replace(head=tilted)
+    window = Window(0, 1, GRID)
+    neck = neck_of(head := Head(*tilted.tolist()), posture_of(person, head, ()), person, window.mask([]), window)
+    assert neck[[80, 40], [180, 200]].tolist() == [255, 0]
