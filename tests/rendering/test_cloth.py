@@ -107,8 +107,8 @@ def test_a_vague_shape_has_no_tendrils(vagueness: float, has_tendril: bool) -> N
 
 def picture_of(*frames: UInt8Array, vagueness: float = 0.0) -> UInt8Array:
     """The last picture of a figure with these parts, a red top and blue trousers."""
-    shapes = ((1, (0, 0, *each.shape[::-1]), (200, 200), (each > 0).astype(np.float32), each) for each in frames)
-    people = [Silhouette._make([*each, None, None, vagueness, True, None]) for each in shapes]
+    shapes = (((0, 0, each.shape[1], len(each)), (200, 200), (each > 0).astype(np.float32), each) for each in frames)
+    people = [Silhouette(1, *each, vagueness=vagueness) for each in shapes]
     cloth, picture = Cloth(draw_texture(np.random.default_rng(0)), people[0]), np.zeros((200, 200, 3), np.uint8)
     for index, person in enumerate(people):
         cloth.advance(person, np.zeros((100, 100, 2), np.float32), index / 25)
