@@ -7,12 +7,13 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array
-from ..scene.keypoints import CONFIRMED, Head, unit
+from ..scene.keypoints import CONFIRMED, Head, direction, unit
 from ..scene.scene import HEAD, PERSON, Detection, has_values
 from .squares import points_of
 
 FACE_SIZE = 24  # in pixels, from which faces get landmarks
 FACE_JOINTS = 11  # the number of joints of the pose network that lie in the face
+_NOD, _LEVEL = 1.4, 0.07  # the true pitch of a face relative to that of the network, and the offset then, in radians
 
 
 def with_head(person: Detection) -> Detection:
@@ -63,12 +64,22 @@ def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
 
 def head_of_profile(points: Float32Array, radius: float) -> Head:
     """A head without an expression, from the points (6, 2) of `LandmarkEstimator.faces`."""
-    eyes, nose, mouth, ears = points[:2].mean(0), points[2], points[3], points[4:].mean(0)
+    eyes, mouth = points[:2].mean(0), points[3]
     down = unit(unit(mouth - eyes) + np.array([0, 1]))  # these points are rough
     right = np.array([down[1], -down[0]])
-    turn = np.arctan2(1.5 * (nose - ears) @ right, np.linalg.norm(points[5] - points[4]))
+    turn = yaw_of_profile(points)
     centre = eyes - 0.75 * radius * np.sin(turn) * right
     return Head(*np.r_[centre, radius, down, np.sin(turn) * right, -np.cos(turn)].tolist())
+
+
+def yaw_of_profile(points: Float32Array) -> float:
+    """The `Head.yaw` of the points (6, 2) of `LandmarkEstimator.faces`, fitted to Pointing'04 (Gourier et al., 2004).
+
+    The nose leaves the middle of the ears with its sine, and the eyes draw together with its cosine.
+    """
+    right_eye, left_eye, nose, mouth, *ears = points @ (1, 1j)
+    aside = ((np.mean(ears) - nose) / direction(mouth - (right_eye + left_eye) / 2)).imag
+    return float(np.arctan2(0.6 * aside, abs(left_eye - right_eye) - 0.08 * abs(aside)))
 
 
 def head_of_face(face: Float32Array) -> Head:
@@ -76,5 +87,6 @@ def head_of_face(face: Float32Array) -> Head:
     right, down = unit(across := face[454] - face[234]), unit(face[152] - face[10])
     ahead, width = unit(np.cross(down, right)), float(np.linalg.norm(across))
     centre = ((face[454] + face[234]) / 2 - width * (0.14 * down + 0.07 * ahead))[:2]
-    ahead[2] *= np.interp(abs(right[2]), (0.4, 0.75), (1, 0.5))  # the network turns a profile only halfway
+    pitch = (_NOD - 1) * np.arcsin(np.clip(down[2], -1, 1)) - _LEVEL
+    ahead = np.cos(pitch) * ahead + np.sin(pitch) * down
     return Head(*np.r_[centre, 0.63 * width, unit(down[:2]), unit(ahead), CONFIRMED].tolist())

@@ -3,6 +3,7 @@
 Nothing is kept that contradicts their silhouette.
 """
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
@@ -32,8 +33,9 @@ from ..scene.keypoints import (
 )
 from ..scene.motion import grown
 from ..scene.scene import FRINGE, HEAD, Detection, cropped, grid_of, has_values, slices, united, whole
-from .heads import FACE_JOINTS, FACE_SIZE, head_of_face, head_of_pose, head_of_profile, is_at_head
+from .heads import FACE_JOINTS, FACE_SIZE, head_of_face, head_of_pose, head_of_profile, is_at_head, yaw_of_profile
 from .squares import (
+    angle_of,
     body_squares,
     pieces_of,
     points_of,
@@ -49,6 +51,7 @@ from .tracking import best_pairs
 _BODY_SIZE = 24  # in pixels, from which people get joints
 _HAND_SIZE = 32  # in pixels, from which hands get landmarks
 _LARGE_HEAD = 0.03  # share of the frame from which a head gets a close look, although joints show it
+_ON_HEAD = 0.8  # radii between two estimates of the middle of one head
 _FITTING = 0.8  # share of the visible landmarks that must lie on the mask
 _AGREEING = 0.45, 0.7  # least IoU of the two silhouettes, if their heads agree, and if only torso and legs do
 _ALIGNED = 0.15  # see `Square.distance`: a square this near to the proposed one is good enough
@@ -221,6 +224,17 @@ class Finder:
                 head = head if (face := self._face(square)) is None else head_of_face(face)
                 return replace(person, head=np.array(head, np.float32))
         return person
+
+    def yaw_at(self, head: Head) -> float | None:
+        """The `Head.yaw` of the face that the detector finds on a head; None if it finds none, or a neighbour's."""
+        if 2 * head.radius * self.scale < FACE_SIZE:
+            return None
+        around = Square(np.array(head[:2], np.float32), 9 * head.radius, angle_of(-np.array(head[3:5])))
+        for square, points in self.estimator.faces(self.image, self._enlarged(around)):
+            found = head_of_profile(self._reduced(points), 0.37 * square.side / self.scale)
+            if math.dist(found[:2], head[:2]) < _ON_HEAD * head.radius and 0.5 < found.radius / head.radius < 2:
+                return yaw_of_profile(points)
+        return None
 
     def with_hands(self, people: Sequence[Detection]) -> tuple[list[Detection], list[list[Float32Array]]]:
         """Give each large hand (21, 4) to the person on whom it lies. Returns the people, and up to two hands of each.

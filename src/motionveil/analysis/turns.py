@@ -12,7 +12,7 @@ import numpy as np
 
 from .._core.types import Float32Array
 from ..scene.context import with_context
-from ..scene.keypoints import BODY, Head, unit
+from ..scene.keypoints import AHEAD, BODY, Head, unit
 from ..scene.scene import Detection, Keyframe
 from .plausibility import has_face
 from .tuning import Tuning
@@ -95,16 +95,14 @@ def _level(ahead: Float32Array, head: Head) -> Float32Array:
 
 
 def _with_yaw(person: Detection, yaw: float) -> Detection:
-    """Somebody with a turned head. It stays tilted up or down only as far as the landmarks had its yaw right."""
+    """Somebody with a turned head."""
     head = Head(*np.array(person.head).tolist())
-    level, down = np.array([np.sin(yaw), -np.cos(yaw)]), np.array(head[3:5])
-    ahead = np.r_[level[0] * np.array([down[1], -down[0]]), level[1]].astype(np.float32)
+    new = np.array(head.with_yaw(yaw), np.float32)
     if head.eyes < 0:
-        return replace(person, turn=ahead)
-    pitch = down @ head[5:7] * max(0, level @ unit(_level(np.array(head[5:8]), head)))
-    ahead = unit(np.r_[pitch * down, 0] + np.sqrt(max(0, 1 - pitch**2)) * ahead)
-    is_reversed = head.ahead_z * ahead[2] < 0 and min(abs(head.ahead_z), abs(ahead[2])) > _PROFILE
+        return replace(person, turn=new[AHEAD])
+    depths = head.ahead_z, Head(*new).ahead_z
+    is_reversed = min(depths) < -_PROFILE and max(depths) > _PROFILE
     if is_reversed and person.keypoints is not None:
         person = replace(person, keypoints=(keypoints := person.keypoints.copy()))
         keypoints[BODY, 3] *= -1  # front and back of the body were confused too
-    return replace(person, head=np.array([*head[:5], *ahead, *head[8:]], np.float32), turn=None)
+    return replace(person, head=new, turn=None)

@@ -12,7 +12,7 @@ import numpy as np
 from .._core.types import Float32Array, UInt8Array
 from ..networks.landmarks import POSE_PIXELS, Square
 from ..networks.probes import Probe
-from ..scene.keypoints import ELBOW, FAINT, HANDS, HIP, VISIBLE, WRIST, Head, reach_of, unit
+from ..scene.keypoints import AHEAD, ELBOW, FAINT, HANDS, HIP, VISIBLE, WRIST, Head, reach_of, unit
 from ..scene.scene import PERSON, Detection
 from .heads import with_head
 from .landmarks import Finder, body_of
@@ -46,10 +46,16 @@ def verified(found: Sequence[Detection], probe: Prober, finder: Finder) -> list[
 
 
 def with_turn(person: Detection, probe: Prober, finder: Finder) -> Detection:
-    """Somebody with the turn of their head as DINOv2 sees it, unless the face network knows better."""
-    guess = None if has_face(person) else with_outstanding_head(with_head(person)).head
+    """Somebody with the turn of their head. Faces tell small turns, the face detector profiles, and DINOv2 backs."""
+    guess = with_outstanding_head(with_head(person)).head
     if guess is None or (head := Head(*guess.tolist())).radius * finder.scale < _RADIUS:
         return person
+    if has_face(person):
+        yaw = finder.yaw_at(head) if head.may_be_profile else None
+        return person if yaw is None else replace(person, head=np.array(head.towards_profile(yaw), np.float32))
+    if (yaw := finder.yaw_at(head)) is not None:
+        turned = np.array(head.with_yaw(yaw), np.float32)
+        return replace(person, head=turned if head.eyes >= 0 else person.head, turn=turned[AHEAD])
     is_head, right, away = probe("bust", finder.crop(square_of_bust(head), CROP))
     if is_head < (_SURE if person.head is None else _SEEN):
         return person

@@ -159,7 +159,7 @@ class Subject:
         if min(Head(*each).eyes for each in heads) < 0:  # halfway to having no face, eyes would blink
             head[0, -2] = next(each[-2] for each in heads if each.any())
         if self.face is not None and head[0, -2] >= 0:
-            head[0, AHEAD], head[0, -2:] = _turned(head[0, AHEAD], self.face[AHEAD]), self.face[-2:].clip(0, 1)
+            head[0, AHEAD], head[0, -2:] = _turned(head[0], self.face), self.face[-2:].clip(0, 1)
         return head[0] if share[0] >= 0.5 else None
 
     def keypoints(self, parts: Collection[int] = range(FRINGE)) -> Float32Array | None:
@@ -207,10 +207,12 @@ class SceneFrame:
     held: Mask | None = None
 
 
-def _turned(usual: Float32Array, fine: Float32Array) -> Float32Array:
-    """The direction (3,) of a head, given that in `Keyframe.faces`. It only refines: it turns a profile halfway."""
-    share = min(1, float(np.linalg.norm(fine))) * np.interp(unit(usual) @ unit(fine), _AGREEING, (0, 1))
-    return np.asarray(usual + share * (unit(fine) - usual), np.float32)
+def _turned(head: Float32Array, face: Float32Array) -> Float32Array:
+    """The direction (3,) of a head, refined by its row of `Keyframe.faces`."""
+    usual, seen = head[AHEAD], Head(*head[:5], *unit(face[AHEAD]))
+    fine = np.array(seen.towards_profile(Head(*head).yaw)[AHEAD])
+    share = min(1, float(np.linalg.norm(face[AHEAD]))) * np.interp(unit(usual) @ fine, _AGREEING, (0, 1))
+    return np.asarray(usual + share * (fine - usual), np.float32)
 
 
 def _nearest_pose(view: Detection, pose: Float32Array) -> Float32Array | None:

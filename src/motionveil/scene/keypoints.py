@@ -35,6 +35,7 @@ SHAPED = 0.9
 FAINT = 0.375
 """The confidence of a limb that may be there. It is covered, but not drawn."""
 COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
+_SATURATED = 0.26, 0.52  # yaws between which that of the face network comes to be a lower bound
 
 
 class Head(NamedTuple):
@@ -64,6 +65,28 @@ class Head(NamedTuple):
     ahead_z: float
     eyes: float = 1.0
     mouth: float = 0.0
+
+    @property
+    def yaw(self) -> float:
+        """Radians from facing the camera, towards the right of the picture if the head is upright."""
+        return float(np.arctan2(self.ahead_x * self.down_y - self.ahead_y * self.down_x, -self.ahead_z))
+
+    @property
+    def may_be_profile(self) -> float:
+        """From 0 to 1, if this is what the face network sees. It turns no face by much more than 35 degrees."""
+        return float(np.interp(abs(self.yaw), _SATURATED, (0, 1)))
+
+    def with_yaw(self, yaw: float) -> Head:
+        """A turned copy. It stays tilted up or down only as far as its yaw was right."""
+        down = complex(self.down_x, self.down_y)
+        pitch = (complex(self.ahead_x, self.ahead_y) * down.conjugate()).real * max(0, np.cos(yaw - self.yaw))
+        level = np.sqrt(max(0, 1 - pitch**2))
+        ahead = complex(down * (pitch - 1j * level * np.sin(yaw)))
+        return self._replace(ahead_x=ahead.real, ahead_y=ahead.imag, ahead_z=float(-level * np.cos(yaw)))
+
+    def towards_profile(self, yaw: float) -> Head:
+        """A head of the face network, which takes another yaw on the same side as far as it `may_be_profile`."""
+        return self.with_yaw(self.yaw + self.may_be_profile * (yaw - self.yaw)) if yaw * self.yaw > 0 else self
 
 
 def unit(vector: Float32Array) -> Float32Array:
