@@ -50,10 +50,10 @@ def with_turn(person: Detection, probe: Prober, finder: Finder) -> Detection:
     guess = with_outstanding_head(with_head(person)).head
     if guess is None or (head := Head(*guess.tolist())).radius * finder.scale < _RADIUS:
         return person
+    yaw = finder.yaw_at(head)
     if has_face(person):
-        yaw = finder.yaw_at(head) if head.may_be_profile else None
         return person if yaw is None else replace(person, head=np.array(head.towards_profile(yaw), np.float32))
-    if (yaw := finder.yaw_at(head)) is not None:
+    if yaw is not None:
         turned = np.array(head.with_yaw(yaw), np.float32)
         return replace(person, head=turned if head.eyes >= 0 else person.head, turn=turned[AHEAD])
     is_head, right, away = probe("bust", finder.crop(square_of_bust(head), CROP))

@@ -35,7 +35,7 @@ SHAPED = 0.9
 FAINT = 0.375
 """The confidence of a limb that may be there. It is covered, but not drawn."""
 COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
-_SATURATED = 0.26, 0.52  # yaws between which that of the face network comes to be a lower bound
+_SATURATED = 0.45, 0.85  # true yaws between which the face network ceases to follow a turn
 
 
 class Head(NamedTuple):
@@ -71,11 +71,6 @@ class Head(NamedTuple):
         """Radians from facing the camera, towards the right of the picture if the head is upright."""
         return float(np.arctan2(self.ahead_x * self.down_y - self.ahead_y * self.down_x, -self.ahead_z))
 
-    @property
-    def may_be_profile(self) -> float:
-        """From 0 to 1, if this is what the face network sees. It turns no face by much more than 35 degrees."""
-        return float(np.interp(abs(self.yaw), _SATURATED, (0, 1)))
-
     def with_yaw(self, yaw: float) -> Head:
         """A turned copy. It stays tilted up or down only as far as its yaw was right."""
         down = complex(self.down_x, self.down_y)
@@ -85,8 +80,9 @@ class Head(NamedTuple):
         return self._replace(ahead_x=ahead.real, ahead_y=ahead.imag, ahead_z=float(-level * np.cos(yaw)))
 
     def towards_profile(self, yaw: float) -> Head:
-        """A head of the face network, which takes another yaw on the same side as far as it `may_be_profile`."""
-        return self.with_yaw(self.yaw + self.may_be_profile * (yaw - self.yaw)) if yaw * self.yaw > 0 else self
+        """A head of the face network, given another estimate of its yaw. That network shows no profiles."""
+        share = np.interp(abs(yaw), _SATURATED, (0, 1)) * (yaw * self.yaw > 0)
+        return self.with_yaw(self.yaw + share * (yaw - self.yaw)) if share else self
 
 
 def unit(vector: Float32Array) -> Float32Array:
