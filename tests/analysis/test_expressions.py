@@ -157,6 +157,12 @@ def test_a_face_does_not_overrule_a_quite_different_turn() -> None:
     assert not yaws_in([(OPEN, 0)] * 6, [60]).any()
 
 
+def test_a_face_does_not_turn_a_profile_back() -> None:
+    profile = replace(person(60), head=np.array(Head(60, 55, 32, 0, 1, 0, 0, -1, 0.99).with_yaw(1), np.float32))
+    heads = heads_in(keyframes_of(Scripted([(OPEN, 0)] * 11, yaws=[35]), [[profile]] * 3))
+    assert [each.yaw for each in heads] == pytest.approx([1] * 11, abs=0.02)
+
+
 def test_a_mouth_moves_between_black_bars() -> None:
     (keyframe,) = keyframes_of(Scripted([(OPEN, WIDE)]), [[person(60)]])
     assert heads_in([placed(keyframe, Inset(0, 90, 240, 210, 300, 240))])[0].mouth > 0.9

@@ -102,7 +102,7 @@ def looked_at(*people: Detection, peak: float = 0.8, forearm: float = 3, ears: i
         joints = np.column_stack([points @ matrix[:2] + matrix[2], np.zeros(35), np.ones(35)]).astype(np.float32)
         return Pose(joints, float(crop[20, 20, 2] > 50), joints, np.full(33, peak, np.float32))
 
-    estimator: Any = SimpleNamespace(pose=pose)
+    estimator: Any = SimpleNamespace(pose=pose, faces=lambda *_: [])
     finder = Finder.of(np.dstack([x, y, np.ones(GRID)]).clip(max=255).astype(np.uint8), estimator)
     return SecondLook(lambda *_: [forearm] * 3)(keyframe_of(*people), finder).detections[0]
 

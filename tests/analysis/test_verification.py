@@ -43,7 +43,11 @@ def hanging() -> np.ndarray:
 
 
 def judged(
-    person: Detection, bust: list[float] = UNKNOWN, forearms: Sequence[float] = (3, 3), other: np.ndarray | None = None
+    person: Detection,
+    bust: list[float] = UNKNOWN,
+    forearms: Sequence[float] = (3, 3),
+    other: np.ndarray | None = None,
+    faces: Sequence[tuple[Square, np.ndarray]] = (),
 ) -> Detection:
     """forearms: the logits in turn. other: the keypoints that the pose network finds, but only in the mirror."""
     image, logits = np.zeros((*GRID, 3), np.uint8), iter(forearms)
@@ -58,7 +62,7 @@ def judged(
             joints[:, 0] = len(seen) - 1 - joints[:, 0]
         return Pose(joints, 1, joints, joints)
 
-    estimator: Any = SimpleNamespace(pose=pose)
+    estimator: Any = SimpleNamespace(pose=pose, faces=lambda *_: faces)
     return verified([person], lambda name, _: bust if name == "bust" else [next(logits)], Finder.of(image, estimator))[
         0
     ]
@@ -84,10 +88,10 @@ def test_the_right_of_the_crop_is_upwards_for_somebody_who_lies_with_their_chin_
     assert np.array(judged(facing(-1, down=(1, 0)), [6, 2, -2]).turn)[1] < -0.7
 
 
-def faceless() -> Detection:
+def faceless(radius: int = 15) -> Detection:
     cells = np.zeros((120, 60), np.uint8)
     cells[28:] = 8
-    return Detection(40, 10, np.asarray(cv2.circle(cells, (30, 15), 15, 4, -1), np.uint8), 0.8)
+    return Detection(40, 10, np.asarray(cv2.circle(cells, (30, 15), radius, 4, -1), np.uint8), 0.8)
 
 
 def refined(people: Sequence[Detection], *, is_live: bool = False) -> list[SceneFrame]:
@@ -114,6 +118,38 @@ def test_a_head_that_only_the_parts_show_is_turned_if_the_probe_is_sure(bust: li
     head, guess = (head_of(refined([each] * 7)[6].subjects[0].views[0]) for each in (person, faceless()))
     assert head[:5] == guess[:5]
     assert (head.eyes, head.ahead_z > 0) == (eyes, eyes > 0)
+
+
+def detected(degrees: float, x: float = 70, radius: float = 15) -> list[tuple[Square, np.ndarray]]:
+    """What the face detector finds on a head at y = 25 with this yaw."""
+    sine, cosine = np.sin(np.radians(degrees)), np.cos(np.radians(degrees))
+    sideways, down, forwards = np.array([(-0.3, 0.3, 0, 0, -1, 1), (0, 0, 0.3, 0.7, 0, 0), (0.8, 0.8, 1, 0.8, 0, 0)])
+    points = np.column_stack([x + radius * (sideways * cosine + forwards * sine), 25 + radius * down])
+    return [(Square(points[2], radius / 0.37), points.astype(np.float32))]
+
+
+def turned_by(degrees: float, eyes: float) -> Detection:
+    head = Head(70, 25, 15, 0, 1, 0, 0, -1, eyes).with_yaw(np.radians(degrees))
+    return replace(faceless(), head=np.array(head, np.float32))
+
+
+@pytest.mark.parametrize(("own", "seen", "result"), [(35, 70, 77), (-20, -70, -77), (5, 20, 5), (20, -80, 20)])
+def test_the_detector_turns_a_face_only_further_into_profile(own: int, seen: int, result: int) -> None:
+    head = head_of(judged(person := turned_by(own, 0.99), BACK, faces=detected(seen)))
+    assert np.degrees(head.yaw) == pytest.approx(result, abs=2)
+    assert (head[:5], head[8:]) == (head_of(person)[:5], head_of(person)[8:])
+
+
+@pytest.mark.parametrize("person", [turned_by(170, 1), faceless(17)])
+def test_the_detector_overrules_pose_and_probe_but_adds_no_head(person: Detection) -> None:
+    found = judged(person, BACK, faces=detected(-60))
+    assert (found.head is None) == (person.head is None)
+    assert np.degrees(head_of(refined([found] * 7)[6].subjects[0].views[0]).yaw) == pytest.approx(-65, abs=6)
+
+
+@pytest.mark.parametrize("faces", [detected(0, x=88), detected(0, radius=6), detected(0, radius=35)])
+def test_the_face_of_a_neighbour_does_not_turn_a_head(faces: list[tuple[Square, np.ndarray]]) -> None:
+    assert np.array(judged(turned_by(180, 1), BACK, faces=faces).turn)[2] > 0.5
 
 
 @pytest.mark.parametrize("is_live", [False, True])
