@@ -17,7 +17,7 @@ from motionveil.analysis.landmarks import Finder
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.networks.landmarks import LandmarkEstimator, Square
-from motionveil.scene.frames import scene_frames
+from motionveil.scene.frames import Subject, scene_frames
 from motionveil.scene.keypoints import Head
 from motionveil.scene.placement import placed
 from motionveil.scene.scene import HEAD, Detection, Keyframe
@@ -161,6 +161,15 @@ def test_a_face_does_not_turn_a_profile_back() -> None:
     profile = replace(person(60), head=np.array(Head(60, 55, 32, 0, 1, 0, 0, -1, 0.99).with_yaw(1), np.float32))
     heads = heads_in(keyframes_of(Scripted([(OPEN, 0)] * 11, yaws=[35]), [[profile]] * 3))
     assert [each.yaw for each in heads] == pytest.approx([1] * 11, abs=0.02)
+
+
+@pytest.mark.parametrize("usual", [0.6, 1.0, 3.0])
+def test_a_turned_head_does_not_jump_as_its_face_passes_the_front(usual: float) -> None:
+    nodding = Head(60, 55, 32, 0, 0.9, 0, 0.34, -0.94, 0.99)
+    view = replace(person(60), head=np.array(nodding.with_yaw(usual), np.float32))
+    faces = (np.array(nodding.with_yaw(each), np.float32) for each in (-0.005, 0.005))
+    one, two = (np.array(Subject([view], [1.0], face=each).head()) for each in faces)
+    assert abs(one - two).max() < 0.03
 
 
 def test_a_mouth_moves_between_black_bars() -> None:

@@ -31,7 +31,7 @@ def test_a_head_turns_with_its_joints_and_does_not_flip_in_profile(degrees: int)
 @pytest.mark.parametrize("degrees", [-150, -80, 0, 30])
 def test_a_head_is_turned_about_its_own_axis(roll: int, degrees: int) -> None:
     down = np.sin(np.radians(roll)), np.cos(np.radians(roll))
-    head = Head(0, 0, 9, *down, 0.6 * down[0], 0.6 * down[1], -0.8).with_yaw(np.radians(degrees))
+    head = Head(0, 0, 9, 0.8 * down[0], 0.8 * down[1], 0.6 * down[0], 0.6 * down[1], -0.8).with_yaw(np.radians(degrees))
     assert (np.degrees(head.yaw), np.linalg.norm(head[5:8])) == pytest.approx((degrees, 1))
     assert np.dot(head[5:7], down) == pytest.approx(0.6 * max(0, np.cos(np.radians(degrees))))
 

@@ -147,6 +147,20 @@ def test_the_detector_overrules_pose_and_probe_but_adds_no_head(person: Detectio
     assert np.degrees(head_of(refined([found] * 7)[6].subjects[0].views[0]).yaw) == pytest.approx(-65, abs=6)
 
 
+def test_a_body_is_turned_round_with_its_head() -> None:
+    keypoints = np.array(walker().keypoints)
+    keypoints[BODY, 3] = 1
+    found = judged(replace(turned_by(170, 1), keypoints=keypoints), faces=detected(10))
+    assert (np.array(found.keypoints)[BODY, 3] == -1).all()
+
+
+def test_a_profile_is_found_upside_down() -> None:
+    ((square, points),) = detected(70)
+    person = replace(faceless(), head=np.array(Head(70, 25, 15, 0, -1, 0, 0, -1), np.float32))
+    head = head_of(judged(person, faces=[(square, np.array([140, 50]) - points)]))
+    assert (np.degrees(head.yaw), head.ahead_x) == pytest.approx((77, -0.97), rel=0.03)
+
+
 @pytest.mark.parametrize("faces", [detected(0, x=88), detected(0, radius=6), detected(0, radius=35)])
 def test_the_face_of_a_neighbour_does_not_turn_a_head(faces: list[tuple[Square, np.ndarray]]) -> None:
     assert np.array(judged(turned_by(180, 1), BACK, faces=faces).turn)[2] > 0.5

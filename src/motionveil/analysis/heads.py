@@ -1,5 +1,6 @@
 """The place, size and turn of a head: from body parts, from joints, from a profile, or from a face."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 import cv2
@@ -62,10 +63,10 @@ def head_of_pose(joints: Float32Array, reach: float, area: int) -> Head:
     return Head(*np.r_[ears[:2] - 0.1 * radius * down, radius, down, ahead].tolist())
 
 
-def head_of_profile(points: Float32Array, radius: float) -> Head:
+def head_of_profile(points: Float32Array, radius: float, down_guess: Sequence[float] = (0, 1)) -> Head:
     """A head without an expression, from the points (6, 2) of `LandmarkEstimator.faces`."""
     eyes, mouth = points[:2].mean(0), points[3]
-    down = unit(unit(mouth - eyes) + np.array([0, 1]))  # these points are rough
+    down = unit(unit(mouth - eyes) + np.array(down_guess))  # these points are rough
     right = np.array([down[1], -down[0]])
     turn = yaw_of_profile(points)
     centre = eyes - 0.75 * radius * np.sin(turn) * right

@@ -231,7 +231,7 @@ class Finder:
             return None
         around = Square(np.array(head[:2], np.float32), 9 * head.radius, angle_of(-np.array(head[3:5])))
         for square, points in self.estimator.faces(self.image, self._enlarged(around)):
-            found = head_of_profile(self._reduced(points), 0.37 * square.side / self.scale)
+            found = head_of_profile(self._reduced(points), 0.37 * square.side / self.scale, head[3:5])
             if math.dist(found[:2], head[:2]) < _ON_HEAD * head.radius and 0.5 < found.radius / head.radius < 2:
                 return yaw_of_profile(points)
         return None

@@ -41,7 +41,7 @@ def turned(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool = Fal
         for person in now.keyframe.detections:
             if _is_seen(person) and not has_face(person):
                 track = [(each.time, each.evidence[person.track]) for each in near if person.track in each.evidence]
-                person = _with_yaw(person, likeliest_yaw(track, [time for time, _ in track].index(now.time)))
+                person = with_yaw(person, likeliest_yaw(track, [time for time, _ in track].index(now.time)))
             people.append(person)
         yield replace(now.keyframe, detections=tuple(people))
 
@@ -94,8 +94,8 @@ def _level(ahead: Float32Array, head: Head) -> Float32Array:
     return np.array([ahead[0] * head.down_y - ahead[1] * head.down_x, ahead[2]], np.float32)
 
 
-def _with_yaw(person: Detection, yaw: float) -> Detection:
-    """Somebody with a turned head."""
+def with_yaw(person: Detection, yaw: float) -> Detection:
+    """Somebody whose head has this `Head.yaw`. If only its outline is known, that is kept in `Detection.turn`."""
     head = Head(*np.array(person.head).tolist())
     new = np.array(head.with_yaw(yaw), np.float32)
     if head.eyes < 0:

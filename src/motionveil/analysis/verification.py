@@ -18,6 +18,7 @@ from .heads import with_head
 from .landmarks import Finder, body_of
 from .plausibility import has_face, with_outstanding_head
 from .squares import square_of_body, square_of_bust, square_of_forearm
+from .turns import with_yaw
 
 _MOST = 12  # people in a frame who are judged, the largest first
 CROP, _RADIUS, _REACH = 196, 3.5, 14  # in pixels: the side of a crop, and the least head and upper arm that get one
@@ -54,8 +55,8 @@ def with_turn(person: Detection, probe: Prober, finder: Finder) -> Detection:
     if has_face(person):
         return person if yaw is None else replace(person, head=np.array(head.towards_profile(yaw), np.float32))
     if yaw is not None:
-        turned = np.array(head.with_yaw(yaw), np.float32)
-        return replace(person, head=turned if head.eyes >= 0 else person.head, turn=turned[AHEAD])
+        person = with_yaw(person, yaw) if head.eyes >= 0 else person
+        return replace(person, turn=np.array(head.with_yaw(yaw)[AHEAD], np.float32))
     is_head, right, away = probe("bust", finder.crop(square_of_bust(head), CROP))
     if is_head < (_SURE if person.head is None else _SEEN):
         return person

@@ -211,7 +211,7 @@ def _turned(head: Float32Array, face: Float32Array) -> Float32Array:
     """The direction (3,) of a head, refined by its row of `Keyframe.faces`."""
     usual, seen = head[AHEAD], Head(*head[:5], *unit(face[AHEAD]))
     fine = np.array(seen.towards_profile(Head(*head).yaw)[AHEAD])
-    share = min(1, float(np.linalg.norm(face[AHEAD]))) * np.interp(unit(usual) @ fine, _AGREEING, (0, 1))
+    share = min(1, float(np.linalg.norm(face[AHEAD]))) * np.interp(unit(usual) @ seen[AHEAD], _AGREEING, (0, 1))
     return np.asarray(usual + share * (fine - usual), np.float32)
 
 

@@ -36,6 +36,7 @@ FAINT = 0.375
 """The confidence of a limb that may be there. It is covered, but not drawn."""
 COVERED = 0.9 * FAINT  # confidence from which a limb is covered, with room for interpolation
 _SATURATED = 0.45, 0.85  # true yaws between which the face network ceases to follow a turn
+_FRONTAL = 0.2  # its own yaw below which it contradicts a profile
 
 
 class Head(NamedTuple):
@@ -69,19 +70,20 @@ class Head(NamedTuple):
     @property
     def yaw(self) -> float:
         """Radians from facing the camera, towards the right of the picture if the head is upright."""
-        return float(np.arctan2(self.ahead_x * self.down_y - self.ahead_y * self.down_x, -self.ahead_z))
+        ahead = complex(self.ahead_x, self.ahead_y) / direction(complex(self.down_x, self.down_y))
+        return float(np.arctan2(-ahead.imag, -self.ahead_z))
 
     def with_yaw(self, yaw: float) -> Head:
         """A turned copy. It stays tilted up or down only as far as its yaw was right."""
-        down = complex(self.down_x, self.down_y)
-        pitch = (complex(self.ahead_x, self.ahead_y) * down.conjugate()).real * max(0, np.cos(yaw - self.yaw))
+        down = direction(complex(self.down_x, self.down_y))
+        pitch = (complex(self.ahead_x, self.ahead_y) / down).real * max(0, np.cos(yaw - self.yaw))
         level = np.sqrt(max(0, 1 - pitch**2))
         ahead = complex(down * (pitch - 1j * level * np.sin(yaw)))
         return self._replace(ahead_x=ahead.real, ahead_y=ahead.imag, ahead_z=float(-level * np.cos(yaw)))
 
     def towards_profile(self, yaw: float) -> Head:
         """A head of the face network, given another estimate of its yaw. That network shows no profiles."""
-        share = np.interp(abs(yaw), _SATURATED, (0, 1)) * (yaw * self.yaw > 0)
+        share = np.interp(abs(yaw), _SATURATED, (0, 1)) * np.clip(np.sign(yaw) * self.yaw / _FRONTAL, 0, 1)
         return self.with_yaw(self.yaw + share * (yaw - self.yaw)) if share else self
 
 
