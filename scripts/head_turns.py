@@ -3,7 +3,7 @@
     python -m scripts.head_turns DIR
 
 DIR has the folders Person01 to Person15. People were told where to look, and most turned less than that. Tilts beyond
-30 degrees are left out. The yaw in analysis/heads.py was fitted to half of these photos.
+30 degrees are left out. Yaw and pitch in analysis/heads.py were fitted to many of these photos.
 """
 
 import argparse

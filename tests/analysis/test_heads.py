@@ -36,7 +36,7 @@ def test_a_head_is_turned_about_its_own_axis(roll: int, degrees: int) -> None:
     assert np.dot(head[5:7], down) == pytest.approx(0.6 * max(0, np.cos(np.radians(degrees))))
 
 
-@pytest.mark.parametrize(("seen", "true"), [(-19, -30), (3, 0), (24, 30)])
+@pytest.mark.parametrize(("seen", "true"), [(-19, -30), (1, 0), (21, 30)])
 def test_a_head_nods_further_than_the_face_network_says(seen: int, true: int) -> None:
     face, chin = np.zeros((468, 3), np.float32), (0, np.cos(np.radians(seen)), np.sin(np.radians(seen)))
     face[454, 0], face[152] = 1, chin

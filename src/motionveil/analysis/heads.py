@@ -14,7 +14,7 @@ from .squares import points_of
 
 FACE_SIZE = 24  # in pixels, from which faces get landmarks
 FACE_JOINTS = 11  # the number of joints of the pose network that lie in the face
-_NOD, _LEVEL = 1.4, 0.07  # the true pitch of a face relative to that of the network, and the offset then, in radians
+_NOD, _LEVEL = 1.5, 0.03  # the true pitch of a face relative to that of the network, and the offset then, in radians
 
 
 def with_head(person: Detection) -> Detection:
