@@ -11,7 +11,7 @@ import pytest
 from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.fingers import without_unfitting_hands
 from motionveil.analysis.landmarks import Finder
-from motionveil.analysis.limbs import with_checked_limbs
+from motionveil.analysis.limbs import with_arms_in_place, with_checked_limbs
 from motionveil.analysis.persistence import with_lasting_limbs
 from motionveil.analysis.poses import SecondLook
 from motionveil.analysis.sightings import Sighted, with_steady_depths
@@ -72,6 +72,33 @@ def test_an_arm_on_nobody_is_made_up_unless_it_has_fingers() -> None:
     keypoints = np.array(person.keypoints)
     keypoints[HANDS[0]] = keypoints[WRIST]
     assert checked(replace(person, keypoints=keypoints))[WRIST, 2] >= VISIBLE
+
+
+def test_an_arm_that_is_kept_where_nobody_is_moves_onto_its_body_and_its_old_place_stays_covered() -> None:
+    keyframe = keyframe_of(guess := body(LEFT_ARM, (25, -45)))
+    (person,) = with_arms_in_place(keyframe, keyframe).detections
+    x, y, confidence, _ = np.array(person.keypoints)[WRIST]
+    assert person.silhouette_in(whole(GRID))[round(y), round(x)]
+    assert confidence >= VISIBLE
+    assert np.array_equal(np.array(person.doubted), np.array(guess.keypoints))
+    assert np.array_equal(np.delete(np.array(person.keypoints), LEFT_ARM, 0), np.delete(true_joints(), LEFT_ARM, 0))
+
+
+@pytest.mark.parametrize("was_found", [True, False])
+def test_a_hand_that_the_silhouette_lacks_stays_only_if_it_was_found_there(was_found: bool) -> None:
+    keypoints = true_joints()
+    keypoints[LEFT_ARM[1:], :2] = (245, 170), *[(255, 195)] * 3
+    keyframe = keyframe_of(person := replace(body([]), keypoints=keypoints))
+    original = keyframe if was_found else keyframe_of(body(LEFT_ARM, confidence=0.1))
+    assert (with_arms_in_place(keyframe, original).detections[0] is person) == was_found
+
+
+def test_neither_an_arm_with_fingers_nor_one_on_a_neighbour_is_moved() -> None:
+    person, neighbour = body(LEFT_ARM, (25, -45)), Detection(230, 40, np.full((90, 60), TORSO, np.uint8), 0.9)
+    keypoints = np.array(person.keypoints)
+    keypoints[HANDS[0]] = keypoints[WRIST]
+    for keyframe in (keyframe_of(person, neighbour), keyframe_of(replace(person, keypoints=keypoints))):
+        assert with_arms_in_place(keyframe, keyframe_of()).detections == keyframe.detections
 
 
 def test_a_leg_beside_its_silhouette_moves_onto_it_and_its_old_place_stays_a_leg() -> None:

@@ -48,6 +48,8 @@ _ROOM = 0.15  # around a forearm, within which somebody must be
 _STRIDE = 2.0  # by which a limb that is only interpolated may be misplaced
 _BAGGY = 0.65  # distance from a leg up to which a free piece may be the rest of wide trousers
 _SWING, _CALF = 0.6, 0.15  # radians by which the bones of a leg may be turned, and the radius of its shin
+_FOUND = 0.35  # by which smoothing moves a wrist that was found
+_OFF = 6.0  # cost of an arm's distance from its body, relative to that of moving it
 
 
 def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
@@ -63,6 +65,44 @@ def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
         return _with_confirmed(person, keyframe.grid)
 
     return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+
+
+def with_arms_in_place(keyframe: Keyframe, original: Keyframe) -> Keyframe:
+    """An arm that is kept through a gap is drawn on its body, not where nobody is. Without it, it would blink.
+
+    original: the keyframe before smoothing. A hand that was found there may be off the silhouettes, which miss many.
+    """
+    joints = (np.array(each.keypoints)[WRIST : WRIST + 2] for each in original.detections if each.has_joints)
+    found = [wrist[:2] for each in joints for wrist in each if wrist[2] >= VISIBLE]
+
+    def checked(person: Detection) -> Detection:
+        if not person.has_joints or (reach := reach_of(keypoints := np.array(person.keypoints))) < _REACH:
+            return person
+        for side, hand in enumerate(HANDS):
+            elbow, wrist, _, knuckle, _ = keypoints[LIMBS[side]]
+            if wrist[2] <= FAINT or keypoints[hand.start, 2] >= VISIBLE:
+                continue
+            is_guess = all(np.hypot(*(wrist[:2] - each)) > _FOUND * reach for each in found)
+            bones = [[elbow, wrist], *[[wrist, knuckle]] * is_guess]
+            if any(_is_on_nobody(np.array(each), keyframe, round(_ROOM * reach)) for each in bones):
+                keypoints[LIMBS[side], :2] = _tucked(keypoints, side, person)
+        return corrected(person, keypoints, keyframe.grid)
+
+    return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
+
+
+def _tucked(keypoints: Float32Array, side: int, person: Detection) -> Float32Array:
+    """The x and y (5, 2) of an arm from its elbow on, with its bones turned as little as puts it on a silhouette."""
+    shoulder, elbow, *hand = keypoints[side:HIP:2, :2] @ (1, 1j)
+    turns = np.outer((1, 0.6), np.exp(1j * np.linspace(-np.pi / 2, np.pi / 2, 17))).ravel()  # in depth too
+    upper, lower = (each.reshape(-1, 1) for each in np.meshgrid(turns, turns))
+    arms = shoulder + upper * (elbow - shoulder) + lower * (np.r_[elbow, hand] - elbow)
+    room = round(reach := reach_of(keypoints))
+    around = replace(person, left=person.left - room, top=person.top - room, cells=np.pad(person.cells, room))
+    nearness = (1 - imaging.distance_transform(~around.silhouette) / reach).clip(0)
+    fits = _values_at(np.linspace(arms[:, 0], arms[:, 2:4].mean(1), _SAMPLES), nearness, around).mean(0)
+    best = arms[np.argmax(_OFF * fits - abs(arms - np.r_[elbow, hand])[:, :2].mean(1) / reach)]
+    return np.column_stack([best.real, best.imag])
 
 
 def is_stretched_out(person: Detection, limb: Sequence[int], grid: tuple[int, int]) -> bool:

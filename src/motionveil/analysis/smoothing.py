@@ -36,7 +36,7 @@ from .expressions import with_steady_faces
 from .fingers import with_found_hands, with_lasting_fingers, without_stray_hands, without_unfitting_hands
 from .following import followed
 from .hand_tracks import with_tracked_hands
-from .limbs import with_checked_limbs, with_limbs_in_group
+from .limbs import with_arms_in_place, with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .poles import with_poles
@@ -88,6 +88,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
         windows = with_context(turned(plausible(keyframes), tuning, is_live=True), seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
     originals, keyframes = fork(keyframes)
+    unsmoothed, keyframes = fork(keyframes)
     views, keyframes = fork(keyframes)
     keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
@@ -99,7 +100,8 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = unblinking(without_borrowed_arms(map(with_checked_limbs, keyframes)), tuning)
     keyframes = with_tracked_hands(keyframes, found, tuning)
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
-    keyframes = starmap(without_spikes, with_context(map(with_wrapped_arms, keyframes), SPIKE_SECONDS))
+    keyframes = map(with_arms_in_place, map(with_wrapped_arms, keyframes), unsmoothed, strict=False)
+    keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
     return with_exits(with_remains(with_poles(without_enclosed(keyframes))), views)
