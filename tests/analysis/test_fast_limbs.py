@@ -56,32 +56,34 @@ def rolled(degrees: float, x: float = 200) -> Float32Array:
     return np.add(points, (x, 0, 0, 0), dtype=np.float32)
 
 
-def with_hand(points: Float32Array) -> Detection:
+def with_hand(points: Float32Array, side: int = 0) -> Detection:
     keypoints = np.array((person := body(LEFT_ARM)).keypoints)
-    keypoints[HANDS[0]] = points
+    keypoints[HANDS[side]] = points
     return replace(person, keypoints=keypoints)
 
 
-def test_a_hand_does_not_turn_over_and_back_but_its_fingers_stay_covered() -> None:
+@pytest.mark.parametrize("side", [0, 1])
+def test_a_hand_does_not_turn_over_and_back_but_its_fingers_stay_covered(side: int) -> None:
     found = rolled(175, 210)
-    before, now, after = mended([with_hand(each) for each in (rolled(0), found, rolled(20))])
+    before, now, after = mended([with_hand(each, side) for each in (rolled(0), found, rolled(20))])
     assert np.degrees(angle_of_hands(now.hands[0], rolled(10))) < 1
     assert np.allclose(now.hands[0][:, :2].mean(0), found[:, :2].mean(0), atol=1e-3)
-    assert np.array_equal(np.array(now.doubted)[HANDS[0]], found)
+    assert np.array_equal(np.array(now.doubted)[HANDS[side]], found)
     assert before.doubted is after.doubted is None
 
 
-@pytest.mark.parametrize("angles", [(0, 170, 175), (0, 70, 0), (0, 110, 220)])
-def test_a_hand_that_turns_over_for_good_or_only_waves_stays(angles: tuple[int, ...]) -> None:
+@pytest.mark.parametrize("angles", [(0, 170, 175), (0, 70, 0), (0, 110, 220), (0, 5, 170, 0, 170, 5, 0)])
+def test_a_hand_that_turns_over_for_good_or_keeps_turning_stays(angles: tuple[int, ...]) -> None:
     people = [with_hand(rolled(each)) for each in angles]
     assert mended(people) == people
 
 
-@pytest.mark.parametrize(("steps", "stays"), [((0, 50, 110, 170), True), ((0, 0, 0, 170), False)])
-def test_a_hand_that_was_seen_to_turn_little_by_little_stays(steps: tuple[int, ...], stays: bool) -> None:
-    people = [with_hand(rolled(each)) for each in (0, 170, 0)]
-    keyframes = [replace(keyframe_of(each), times=(index / 10,)) for index, each in enumerate(people)]
-    keyframes[1] = replace(keyframes[1], hand_paths=np.stack([*map(rolled, steps)])[None])
+@pytest.mark.parametrize(("index", "x", "stays"), [(1, 200, True), (2, 200, True), (1, 90, False)])
+def test_a_hand_stays_on_a_path_to_or_from_it_which_would_else_lose_its_cover(index: int, x: int, stays: bool) -> None:
+    people, angles = [with_hand(rolled(each)) for each in (0, 170, 0)], (0, 50, 110, 170, 110, 50, 0)
+    keyframes = [replace(keyframe_of(each), times=(number / 10,)) for number, each in enumerate(people)]
+    path = np.stack([rolled(each, x) for each in angles[3 * index - 3 : 3 * index + 1]])
+    keyframes[index] = replace(keyframes[index], hand_paths=path[None])
     assert (without_spikes(keyframes[1], keyframes).detections[0] is people[1]) == stays
 
 

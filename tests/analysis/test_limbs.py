@@ -74,23 +74,24 @@ def test_an_arm_on_nobody_is_made_up_unless_it_has_fingers() -> None:
     assert checked(replace(person, keypoints=keypoints))[WRIST, 2] >= VISIBLE
 
 
-def test_an_arm_that_is_kept_where_nobody_is_moves_onto_its_body_and_its_old_place_stays_covered() -> None:
-    keyframe = keyframe_of(guess := body(LEFT_ARM, (25, -45)))
-    (person,) = with_arms_in_place(keyframe, keyframe).detections
-    x, y, confidence, _ = np.array(person.keypoints)[WRIST]
+@pytest.mark.parametrize("side", [0, 1])
+def test_an_interpolated_arm_moves_onto_its_body_nearby_and_its_old_place_stays_covered(side: int) -> None:
+    guess = body(arm := LIMBS[side], (25 - 50 * side, -45))
+    (person,) = with_arms_in_place(keyframe_of(guess), keyframe_of()).detections
+    x, y, confidence, _ = (keypoints := np.array(person.keypoints))[WRIST + side]
     assert person.silhouette_in(whole(GRID))[round(y), round(x)]
+    assert np.hypot(*(keypoints - true_joints())[WRIST + side, :2]) < 40
     assert confidence >= VISIBLE
     assert np.array_equal(np.array(person.doubted), np.array(guess.keypoints))
-    assert np.array_equal(np.delete(np.array(person.keypoints), LEFT_ARM, 0), np.delete(true_joints(), LEFT_ARM, 0))
+    assert np.array_equal(np.delete(keypoints, arm, 0), np.delete(true_joints(), arm, 0))
 
 
-@pytest.mark.parametrize("was_found", [True, False])
-def test_a_hand_that_the_silhouette_lacks_stays_only_if_it_was_found_there(was_found: bool) -> None:
-    keypoints = true_joints()
-    keypoints[LEFT_ARM[1:], :2] = (245, 170), *[(255, 195)] * 3
-    keyframe = keyframe_of(person := replace(body([]), keypoints=keypoints))
-    original = keyframe if was_found else keyframe_of(body(LEFT_ARM, confidence=0.1))
-    assert (with_arms_in_place(keyframe, original).detections[0] is person) == was_found
+@pytest.mark.parametrize(("found", "now", "stays"), [(0.9, 0.9, True), (0.1, 0.7, False), (0.1, 0.1, True)])
+def test_an_arm_that_the_silhouette_lacks_stays_if_it_was_found_or_is_not_drawn(
+    found: float, now: float, stays: bool
+) -> None:
+    original, keyframe = (keyframe_of(body(LEFT_ARM, (25, -45), each)) for each in (found, now))
+    assert (with_arms_in_place(keyframe, original).detections == keyframe.detections) == stays
 
 
 def test_neither_an_arm_with_fingers_nor_one_on_a_neighbour_is_moved() -> None:

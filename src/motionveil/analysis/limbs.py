@@ -70,7 +70,7 @@ def with_checked_limbs(keyframe: Keyframe) -> Keyframe:
 def with_arms_in_place(keyframe: Keyframe, original: Keyframe) -> Keyframe:
     """An arm that is kept through a gap is drawn on its body, not where nobody is. Without it, it would blink.
 
-    original: the keyframe before smoothing. A hand that was found there may be off the silhouettes, which miss many.
+    original: the keyframe before smoothing. An arm that was found in it stays, as silhouettes miss many.
     """
     joints = (np.array(each.keypoints)[WRIST : WRIST + 2] for each in original.detections if each.has_joints)
     found = [wrist[:2] for each in joints for wrist in each if wrist[2] >= VISIBLE]
@@ -78,13 +78,12 @@ def with_arms_in_place(keyframe: Keyframe, original: Keyframe) -> Keyframe:
     def checked(person: Detection) -> Detection:
         if not person.has_joints or (reach := reach_of(keypoints := np.array(person.keypoints))) < _REACH:
             return person
-        for side, hand in enumerate(HANDS):
+        for side, hand in enumerate(HANDS if person.silhouette.any() else ()):
             elbow, wrist, _, knuckle, _ = keypoints[LIMBS[side]]
-            if wrist[2] <= FAINT or keypoints[hand.start, 2] >= VISIBLE:
-                continue
-            is_guess = all(np.hypot(*(wrist[:2] - each)) > _FOUND * reach for each in found)
-            bones = [[elbow, wrist], *[[wrist, knuckle]] * is_guess]
-            if any(_is_on_nobody(np.array(each), keyframe, round(_ROOM * reach)) for each in bones):
+            is_plain = wrist[2] > FAINT and keypoints[hand.start, 2] < VISIBLE
+            is_guess = is_plain and all(np.hypot(*(wrist[:2] - each)) > _FOUND * reach for each in found)
+            bones = np.array([[elbow, wrist], [wrist, knuckle]])
+            if is_guess and any(_is_on_nobody(each, keyframe, round(_ROOM * reach)) for each in bones):
                 keypoints[LIMBS[side], :2] = _tucked(keypoints, side, person)
         return corrected(person, keypoints, keyframe.grid)
 
@@ -97,7 +96,7 @@ def _tucked(keypoints: Float32Array, side: int, person: Detection) -> Float32Arr
     turns = np.outer((1, 0.6), np.exp(1j * np.linspace(-np.pi / 2, np.pi / 2, 17))).ravel()  # in depth too
     upper, lower = (each.reshape(-1, 1) for each in np.meshgrid(turns, turns))
     arms = shoulder + upper * (elbow - shoulder) + lower * (np.r_[elbow, hand] - elbow)
-    room = round(reach := reach_of(keypoints))
+    room = min(round(reach := reach_of(keypoints)), max(person.cells.shape))
     around = replace(person, left=person.left - room, top=person.top - room, cells=np.pad(person.cells, room))
     nearness = (1 - imaging.distance_transform(~around.silhouette) / reach).clip(0)
     fits = _values_at(np.linspace(arms[:, 0], arms[:, 2:4].mean(1), _SAMPLES), nearness, around).mean(0)

@@ -56,8 +56,9 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
             keypoints[limb, :2] = between[limb, :2] + _root(keypoints - between, limb)
             keypoints[limb, 3] = between[limb, 3]
     for hand in (each for each in HANDS if _flip(samples[1:4], each) > _FLIP):
-        flips = [_flip(samples[start : start + 3], hand) for start in range(3)]
-        if flips[1] == max(flips) and not _was_followed(keypoints[hand], window[2]):
+        # Between two flips, a true hand looks like one.
+        is_alone = max(_flip(samples[:3], hand), _flip(samples[2:], hand)) < _FLIP
+        if is_alone and not _was_followed(keypoints[hand], window[2:4]):
             between = hand_between(first.keypoints[hand], last.keypoints[hand], before / (before + after or 1))
             keypoints[hand, :2] = (between + (keypoints[hand] - between).mean(0))[:, :2]
             keypoints[hand, 3] = between[:, 3]
@@ -72,11 +73,11 @@ def _flip(samples: Sequence[_Sample | None], hand: slice) -> float:
     return (angle_of_hands(*seen[:2]) + angle_of_hands(*seen[1:]) - angle_of_hands(*seen[::2])) / 2
 
 
-def _was_followed(hand: Float32Array, keyframe: Keyframe | None) -> bool:
-    """Whether a hand (21, 4) was seen to turn little by little on its way to a keyframe. Then it has really turned."""
-    paths = () if keyframe is None or keyframe.hand_paths is None else keyframe.hand_paths
-    own = (each for each in paths if distance_of_hands(each[-1], hand) < ON_PATH)
-    return any(max(map(angle_of_hands, each, each[1:], strict=False)) < _FLIP for each in own)
+def _was_followed(hand: Float32Array, keyframes: Sequence[Keyframe | None]) -> bool:
+    """Whether a path of a keyframe or of the next one meets a hand (21, 4). It is covered only while it does."""
+    paths = ((each.hand_paths, end) for each, end in zip(keyframes, (-1, 0), strict=True) if each)
+    ends = (path[end] for each, end in paths if each is not None for path in each)
+    return any(distance_of_hands(each, hand) < ON_PATH for each in ends)
 
 
 def _jerk(samples: Sequence[_Sample], around: Sequence[_Sample | None]) -> Float32Array:
