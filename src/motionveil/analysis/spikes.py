@@ -7,8 +7,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .._core.types import Float32Array
-from ..scene.bones import ON_PATH, angle_of_hands, hand_between
-from ..scene.keypoints import ELBOW, HANDS, HIP, LIMBS, VISIBLE, distance_of_hands, reach_of, with_sides_of
+from ..scene.keypoints import ELBOW, HANDS, HIP, LIMBS, VISIBLE, reach_of, with_sides_of
 from ..scene.scene import Detection, Keyframe
 from .limbs import is_stretched_out
 from .plausibility import corrected
@@ -18,7 +17,6 @@ SPIKE_SECONDS = 0.45  # before and after, which hold two keyframes each
 _DETOUR, _ACCELERATION = 0.4, 120.0  # of a spike, at least: in upper arms, and in these per square second (about 4 g)
 _GRAVITY = _ACCELERATION / 4  # a shrug is slower
 _SPIN = 1.0  # radians by which a trunk turns, from which its limbs go round with it, and only seem to dart
-_FLIP = np.pi / 2  # by which a hand turns over and back, at least; the network confuses its palm and its back
 _JERK = 0.2, 1.0  # detours of shoulders under a steady head that are errors; beyond them, it is another person
 
 
@@ -29,7 +27,7 @@ class _Sample(NamedTuple):
 
 
 def without_spikes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Put such limbs, hands and shoulders on the way between their places before and after. They stay covered."""
+    """Put such limbs and shoulders on the way between their places before and after. They stay covered."""
     index = near.index(keyframe)
     window = [near[each] if 0 <= each < len(near) else None for each in range(index - 2, index + 3)]
     people = (_mended(each, window, keyframe.grid) if each.has_joints else each for each in keyframe.detections)
@@ -55,29 +53,7 @@ def _mended(person: Detection, window: Sequence[Keyframe | None], grid: tuple[in
             between = first.keypoints + before / (before + after or 1) * (last.keypoints - first.keypoints)
             keypoints[limb, :2] = between[limb, :2] + _root(keypoints - between, limb)
             keypoints[limb, 3] = between[limb, 3]
-    for hand in (each for each in HANDS if _flip(samples[1:4], each) > _FLIP):
-        # Between two flips, a true hand looks like one.
-        is_alone = max(_flip(samples[:3], hand), _flip(samples[2:], hand)) < _FLIP
-        if is_alone and not _was_followed(keypoints[hand], window[2:4]):
-            between = hand_between(first.keypoints[hand], last.keypoints[hand], before / (before + after or 1))
-            keypoints[hand, :2] = (between + (keypoints[hand] - between).mean(0))[:, :2]
-            keypoints[hand, 3] = between[:, 3]
     return corrected(person, keypoints, grid)
-
-
-def _flip(samples: Sequence[_Sample | None], hand: slice) -> float:
-    """Like `_detour`, in radians by which a hand turns."""
-    seen = [each.keypoints[hand] for each in samples if each and each.keypoints[hand.start, 2] >= VISIBLE]
-    if len(seen) < 3:
-        return 0.0
-    return (angle_of_hands(*seen[:2]) + angle_of_hands(*seen[1:]) - angle_of_hands(*seen[::2])) / 2
-
-
-def _was_followed(hand: Float32Array, keyframes: Sequence[Keyframe | None]) -> bool:
-    """Whether a path of a keyframe or of the next one meets a hand (21, 4). It is covered only while it does."""
-    paths = ((each.hand_paths, end) for each, end in zip(keyframes, (-1, 0), strict=True) if each)
-    ends = (path[end] for each, end in paths if each is not None for path in each)
-    return any(distance_of_hands(each, hand) < ON_PATH for each in ends)
 
 
 def _jerk(samples: Sequence[_Sample], around: Sequence[_Sample | None]) -> Float32Array:

@@ -44,31 +44,17 @@ def along_paths(between: Float32Array, ends: Float32Array, paths: Float32Array, 
 
 
 def hand_between(first: Float32Array, second: Float32Array, share: float) -> Float32Array:
-    """The hand (21, 4) at a share of the way between two, by the rotation that aligns them best."""
-    one, two, rotation = _centred(first), _centred(second), _rotation(first, second)
-    if np.trace(rotation) < 0:  # beyond 120 degrees, the network has mostly confused palm and back
+    """The hand (21, 4) at a share of the way between two, by the rotation that aligns them best (Kabsch, 1976)."""
+    one, two = ((each - each.mean(0))[:, _SPACE].astype(float) for each in (first, second))
+    left, _, right = np.linalg.svd(one.T @ two)
+    left[:, 2] *= np.linalg.det(left @ right)
+    if np.trace(rotation := left @ right) < 0:  # beyond 120 degrees, the network has mostly confused palm and back
         shape = one if share <= 0.5 else two
     else:
         shape = _unshrunk(one, two @ rotation.T, share) @ cv2.Rodrigues(share * cv2.Rodrigues(rotation)[0])[0]
     hand = first + np.float32(share) * (second - first)
     hand[:, _SPACE] = hand[:, _SPACE].mean(0) + shape
     return hand
-
-
-def angle_of_hands(first: Float32Array, second: Float32Array) -> float:
-    """The radians by which a hand (21, 4) turns in space to become another, from 0 to pi."""
-    return float(np.arccos(np.clip((np.trace(_rotation(first, second)) - 1) / 2, -1, 1)))
-
-
-def _rotation(first: Float32Array, second: Float32Array) -> np.ndarray:
-    """The matrix (3, 3) that aligns a hand best with another (Kabsch, 1976)."""
-    left, _, right = np.linalg.svd(_centred(first).T @ _centred(second))
-    left[:, 2] *= np.linalg.det(left @ right)
-    return np.asarray(left @ right)
-
-
-def _centred(hand: Float32Array) -> np.ndarray:
-    return np.asarray((hand - hand.mean(0))[:, _SPACE], float)
 
 
 def _unshrunk(one: np.ndarray, two: np.ndarray, share: float) -> np.ndarray:
