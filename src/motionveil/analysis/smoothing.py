@@ -87,9 +87,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     if is_live:  # the other steps would take ten more seconds
         windows = with_context(turned(plausible(keyframes), tuning, is_live=True), seconds)
         return (_without_flashes(_smoothed(each, near), near) for each, near in windows)
-    originals, keyframes = fork(keyframes)
-    unsmoothed, keyframes = fork(keyframes)
-    views, keyframes = fork(keyframes)
+    originals, unsmoothed, views, keyframes = fork(keyframes, 4)
     keyframes = starmap(_without_flashes, with_context(turned(plausible(keyframes), tuning), _LOST_SECONDS))
     keyframes = starmap(_with_lost_pieces, with_context(persistent(keyframes, tuning), _LOST_SECONDS))
     found, keyframes = fork(starmap(_without_dropouts, with_context(keyframes, INSTANT)))
