@@ -77,6 +77,7 @@ class Silhouette(NamedTuple):
         has_arms: False if their real arms stay visible.
         poles: See `Detection`.
         has_trunk: False if their real trunk stays visible.
+        props: What is in their hands: the row (5,) of each `Capsule` in cells, and its opacity.
     """
 
     number: int
@@ -90,6 +91,7 @@ class Silhouette(NamedTuple):
     has_arms: bool = True
     poles: Float32Array | None = None
     has_trunk: bool = True
+    props: tuple[tuple[Float32Array, float], ...] = ()
 
 
 class Inset(NamedTuple):

@@ -55,6 +55,7 @@ from .poses.fusion import Fusion
 from .poses.hands import with_exact_hands
 from .poses.truncation import Continuation
 from .propagation import Propagation
+from .props import with_grasped
 from .refinement import Summary, doubts_of, gap_at, keyed, numbered, resolve, summarise, tracks_of
 from .slivers import Slivers
 from .smoothing import smoothed
@@ -127,6 +128,7 @@ class Analyser:
             exact = propagated(with_contours(keyframe, classifier.contour, finder), finder)
             posed = with_own_arms(continued(with_second_look(exact, finder), finder), finder)
             found = confirmed(with_exact_hands(fused(posed, finder), finder), finder)
+            found = with_grasped(found, steps[-1], self.people.held)
             yield (before := with_hand_paths(found, before, steps, self.landmarks))
             del steps[:-1]
 

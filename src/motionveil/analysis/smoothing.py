@@ -40,6 +40,7 @@ from .limbs import with_arms_in_place, with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
 from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
 from .poles import with_poles
+from .props import with_props
 from .recovery import with_recovered_limbs
 from .remains import with_remains
 from .sightings import sightings, with_steady_depths
@@ -102,7 +103,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
-    return with_exits(with_remains(with_poles(without_enclosed(keyframes))), views)
+    return with_props(with_exits(with_remains(with_poles(without_enclosed(keyframes))), views), tuning)
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:

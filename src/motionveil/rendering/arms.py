@@ -7,7 +7,7 @@ import numpy as np
 
 from .._core.types import Float32Array, UInt8Array
 from ..imaging import components, dilate
-from ..scene.keypoints import FINGERS, direction
+from ..scene.keypoints import FINGERS, Capsule, direction
 from .cloth import Cloth
 from .forearms import Forearm
 from .hands import as_points, tubes_of
@@ -20,6 +20,7 @@ _LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it m
 _PALM = 0.4  # its length in upper arms
 _FINE, _COARSE = (48, 192), (16, 56)  # see `Window.around`: for a hand with fingers, and for one without
 _WEDGE = 0.7 + 0.3j, 0.7 - 0.3j, 4 - 1.5j, 4 + 1.5j  # where a silhouette stays around a forearm, in palms
+_PROP = 216, 226, 238  # for all things in hands: their own colour may be that of skin, and a dark one suggests a weapon
 Sleeved = Sequence[tuple[Forearm, Colour]]
 
 
@@ -44,6 +45,11 @@ def hand_of(side: Side, reach: float, scale: float) -> Layer:
     _, elbow, wrist, _ = side.arm
     hand, sides = (side.mitten.tubes(), _COARSE) if side.hand is None else (tubes_of(side.hand), _FINE)
     return _hand(hand, wrist, wrist + 0.18 * (elbow - wrist), reach, scale, sides)._replace(opacity=side.opacity)
+
+
+def prop_of(capsule: Capsule, scale: float) -> Layer:
+    """What is in a hand."""
+    return solid([[Ball(each, 0, capsule.radius) for each in capsule.ends]], _PROP, scale, _FINE)
 
 
 def traced_arms(arms: Sleeved, cloth: Cloth, scale: float) -> Iterator[Layer]:

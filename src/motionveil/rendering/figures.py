@@ -11,12 +11,13 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.keypoints import (
+    Capsule,
     Head,
     direction,
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
-from .arms import Sleeved, clothe, hand_of, sleeve_of, traced_arms
+from .arms import Sleeved, clothe, hand_of, prop_of, sleeve_of, traced_arms
 from .cloth import Cloth, Waist
 from .forearms import Forearm, is_lone_hand
 from .heads import HAIR, SKIN, Heads, skull_of
@@ -97,6 +98,7 @@ def layers_of(
         add(sleeve_of(side, reach, skull, outfit.top, cloth, scale), side)
         if side.hand is None:
             add(hand_of(side, reach, scale), side)
+    layers += (prop_of(Capsule.of(row), scale)._replace(opacity=opacity) for row, opacity in person.props)
     for side in sides:  # nothing hides fingers that were seen
         if side.hand is not None and side.opacity:
             add(hand_of(side, reach, scale), side)

@@ -303,7 +303,8 @@ class Selection:
                 Part.SIGN if label in SIGNS else Part.OBJECT if label.startswith(OBJECT) else Part.OTHER
             )
             covered, kept = covered | cells, kept & ~cells
-        return covered, kept, what, tuple(each for each in silhouettes if each.number)
+        drawn = (each if self._shows_held else each._replace(props=()) for each in silhouettes if each.number)
+        return covered, kept, what, tuple(drawn)
 
     def _things(self, subjects: Iterable[Subject], grid: tuple[int, int]) -> Iterator[tuple[str, Mask]]:
         """The label and the cells of each thing that is hidden."""

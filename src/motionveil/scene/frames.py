@@ -24,8 +24,11 @@ from .keypoints import (
     SHAPED,
     VISIBLE,
     WRIST,
+    Capsule,
     Head,
     distance_of_hands,
+    is_mirrored,
+    middle_of_hand,
     reach_of,
     size_of_hand,
     unit,
@@ -127,7 +130,21 @@ class Subject:
         number = 0 if self.views[0].is_glimpse else self.views[0].number
         has_arms, has_trunk = _ARM in parts or self.views[0].is_hand, _TORSO in parts
         poles = next((view.poles for view in self.views if view.poles is not None), None)
-        return Silhouette(number, box, grid, shares, values, keypoints, head, vagueness, has_arms, poles, has_trunk)
+        shape = Silhouette(number, box, grid, shares, values, keypoints, head, vagueness, has_arms, poles, has_trunk)
+        return shape if keypoints is None or not is_whole else shape._replace(props=tuple(self._props(keypoints)))
+
+    def _props(self, keypoints: Float32Array) -> Iterator[tuple[Float32Array, float]]:
+        """Yield `Silhouette.props`, given the keypoints (64, 4) in this frame. One that a view lacks fades."""
+        rows = np.zeros((len(self.views), len(HANDS), 5), np.float32)
+        first = next(view.keypoints for view in self.views if view.keypoints is not None)
+        for own, view in zip(rows, self.views, strict=True):
+            if view.props is not None and view.keypoints is not None:
+                own[:] = view.props[:: -1 if is_mirrored(view.keypoints, first) else 1]
+        for views, hand in zip(rows.swapaxes(0, 1), (keypoints[each] for each in HANDS), strict=True):
+            if hand[0, 2] >= VISIBLE and (weights := self.weights * views.any(1)).any():
+                views[-1, 2:4] *= np.copysign(1, views[0, 2:4] @ views[-1, 2:4])  # an axis has no sign
+                capsule = Capsule.of(size_of_hand(hand) * np.average(views, 0, weights))
+                yield capsule._replace(centre=capsule.centre + middle_of_hand(hand)).row, float(weights.sum())
 
     def _marked(self, box: Box, parts: Collection[int]) -> UInt8Array:
         """The cells in a box at which landmarks show the head, a hand or a leg. Masks often lack their names."""

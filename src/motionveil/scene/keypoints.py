@@ -87,6 +87,28 @@ class Head(NamedTuple):
         return self.with_yaw(self.yaw + share * (yaw - self.yaw)) if share else self
 
 
+class Capsule(NamedTuple):
+    """The shape of a thing in a hand: all within a radius of the line from centre - half to centre + half (x + iy)."""
+
+    centre: complex
+    half: complex
+    radius: float
+
+    @classmethod
+    def of(cls, row: Float32Array) -> Capsule:
+        """The inverse of `row`."""
+        return cls(complex(*row[:2]), complex(*row[2:4]), float(row[4]))
+
+    @property
+    def row(self) -> Float32Array:
+        """(5,), its numbers."""
+        return np.array([self.centre.real, self.centre.imag, self.half.real, self.half.imag, self.radius], np.float32)
+
+    @property
+    def ends(self) -> tuple[complex, complex]:
+        return self.centre - self.half, self.centre + self.half
+
+
 def unit(vector: Float32Array) -> Float32Array:
     """A vector scaled to length 1; 0 stays 0."""
     return np.asarray(vector / (np.linalg.norm(vector) + 1e-6), np.float32)
@@ -108,6 +130,11 @@ def size_of_hand(hand: Float32Array) -> float:
     """The length of a palm in cells, from whichever of its sides is least foreshortened. hand: (21, 2 or more)."""
     sides = (0, 5, 1.0), (0, 17, 1.15), (5, 17, 1.55), (5, 8, 1.1), (1, 4, 1.0)
     return float(max(np.linalg.norm(hand[a, :2] - hand[b, :2]) * factor for a, b, factor in sides))
+
+
+def middle_of_hand(hand: Float32Array) -> complex:
+    """The mean of the landmarks (21, 2 or more) of a hand, as x + iy."""
+    return complex(*hand[:, :2].mean(0))
 
 
 def distance_of_hands(hand: Float32Array, other: Float32Array) -> float:

@@ -25,7 +25,7 @@ UNDRAWN, UNSEEN = 16, 32
 HEAD = tuple(1 + BODY_PARTS.index(name) for name in ("hair", "forehead", "eyes", "cheek", "lips", "other_person"))
 """The values of the cells of a head."""
 _GRID_SIDE = 360
-_LANDMARKS = "keypoints", "head", "doubted", "turn", "discarded", "former_head"
+_LANDMARKS = "keypoints", "head", "doubted", "turn", "discarded", "former_head", "props"
 
 Box = tuple[int, int, int, int]  # left, top, right and bottom; the last two are exclusive
 
@@ -62,6 +62,7 @@ class Detection:
             parts, so these say what to cover if only hands, arms or legs are hidden.
         former_head: Like `head`, one that was given up. It is covered if heads are hidden.
         poles: (n, 4, 2) float32, the corners of poles that they pass behind. Their figure is not drawn there.
+        props: (2, 5) float32, the `Capsule` of what is in each hand: from its middle, and in palms. 0 if it is empty.
     """
 
     left: int
@@ -84,6 +85,7 @@ class Detection:
     discarded: Float32Array | None = field(default=None, repr=False)
     former_head: Float32Array | None = field(default=None, repr=False)
     poles: Float32Array | None = field(default=None, repr=False)
+    props: Float32Array | None = field(default=None, repr=False)
 
     @property
     def box(self) -> Box:
@@ -201,6 +203,7 @@ class Keyframe:
             there are none. The length of its `AHEAD` says how far that overrules the turn in the keyframes.
         hand_paths: (m, 1 + n, 21, 4) float32, the keypoints of each hand that was followed: in the previous keyframe,
             and at each of `times`. None if there are none.
+        grasped: (m, 5) float32, the `Capsule` of each thing that is seen at a hand. Only refinement needs it.
     """
 
     index: int
@@ -214,6 +217,7 @@ class Keyframe:
     is_relit: bool = False
     faces: Float32Array | None = field(default=None, repr=False)
     hand_paths: Float32Array | None = field(default=None, repr=False)
+    grasped: Float32Array | None = field(default=None, repr=False)
 
     @property
     def time(self) -> float:

@@ -46,6 +46,7 @@ _TABLES = (
     "CREATE TABLE patches (frame INTEGER, edit INTEGER, data BLOB NOT NULL, PRIMARY KEY (frame, edit)) WITHOUT ROWID",
 )
 _MAX_ROW = 200_000_000  # bytes of a keyframe after decompression
+_MAX_PROP = 1_000  # palms
 _DAMAGE = (
     sqlite3.Error,
     zlib.error,
@@ -60,6 +61,7 @@ _DAMAGE = (
 )
 _ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(Head._fields),)}
 _ARRAYS |= {"doubted": _ARRAYS["keypoints"], "turn": (3,), "discarded": (-1, len(KEYPOINTS), 4), "poles": (-1, 4, 2)}
+_ARRAYS |= {"props": (2, 5)}
 _ARRAYS |= {"former_head": _ARRAYS["head"]}
 _FLAGS = "is_assumed", "is_recognised", "is_hand", "is_glimpse"
 _PLAIN = "left", "top", "score", "label", "track", "number", "vagueness", *_FLAGS
@@ -341,7 +343,7 @@ def encoded(keyframe: Keyframe, *, small: bool = False) -> bytes:
         arrays["unexplained"] = np.packbits(keyframe.unexplained[::2, ::2])
     if keyframe.held is not None:
         arrays["held"] = np.packbits(keyframe.held, 2)
-    for name in ("faces", "hand_paths"):
+    for name in ("faces", "hand_paths", "grasped"):
         if getattr(keyframe, name) is not None:
             arrays[name] = getattr(keyframe, name).astype(np.float16)
     if keyframe.flows is not None:
@@ -390,7 +392,10 @@ def decoded(index: int, data: bytes) -> Keyframe:
         detections.append(Detection(cells=cells, **floats, **record))
         if not 0 <= detections[-1].vagueness <= 1 or not np.isfinite(floats.get("poles", 0)).all():
             raise ValueError
+        if not (abs(floats.get("props", np.zeros(1))) < _MAX_PROP).all():
+            raise ValueError
     shapes = {"faces": (len(times), -1, len(Head._fields)), "hand_paths": (-1, 1 + len(times), 21, 4)}
+    shapes |= {"grasped": (-1, 5)}
     more: dict[str, Any] = {
         name: np.asarray_chkfinite(arrays[name], np.float32).reshape(shapes[name]) for name in shapes if name in arrays
     }

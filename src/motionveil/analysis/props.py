@@ -1,0 +1,157 @@
+"""A brush at the eye or a microphone at the lips must stay covered, but tells the action. So a figure gets a prop.
+
+That is a plain capsule of five numbers, which change no cover. Points are complex numbers x + iy, in cells.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import starmap
+from typing import NamedTuple
+
+import numpy as np
+
+from .. import imaging
+from .._core.types import Float32Array
+from ..scene.context import with_context
+from ..scene.keypoints import HANDS, VISIBLE, Capsule, direction, middle_of_hand, size_of_hand
+from ..scene.motion import grown
+from ..scene.scene import Detection, Keyframe
+from .held import Look
+from .keyframes import Frame
+from .persistence import holds
+from .tuning import Tuning
+
+_HANDS, _PALM = 4, 10  # the most hands that get a look, the largest first; and their least palm in cells
+_PATCHES, _HALF = 100, 1.7  # of that look, and half its side in palms
+_HINT, _BLUR = 1.0, 0.04  # logit that a piece of a thing must reach, and the palms by which its outline is too wide
+_GRIP, _THICKEST = 0.3, 0.3  # largest distance of a thing from the fingers, and its largest radius; in palms
+_SLENDER = 2.5  # least ratio of its length to its width
+_GROWTH = 1.3  # factor by which its radius may grow with a further piece, such as one on the other side of a fist
+_CONTEXT, _MEMORY = 1.5, 0.2  # seconds before and after that vote, and in which a vote on the shape loses a factor e
+_MISSED = -0.5  # the evidence of a keyframe without it, against 1 of one with it
+_STEP, _SAME = 2.0, 0.7  # in palms: the farthest move of a hand between keyframes; and within which two props are one
+
+
+class _Vote(NamedTuple):
+    """A hand (21, 4) in a keyframe, at a time in seconds from now, and what was seen in it."""
+
+    time: float
+    hand: Float32Array
+    capsule: Capsule | None
+
+
+def with_grasped(keyframe: Keyframe, frame: Frame, look: Look) -> Keyframe:
+    """Set `Keyframe.grasped`. Seen from close to a hand, far smaller things are found than in all of somebody."""
+    hands = sorted((hand for each in keyframe.detections for hand in each.hands), key=size_of_hand)[-_HANDS:]
+    found = [each for hand in hands if size_of_hand(hand) >= _PALM and (each := _capsule_in(hand, frame, look))]
+    return replace(keyframe, grasped=np.stack([each.row for each in found]) if found else None)
+
+
+def _capsule_in(hand: Float32Array, frame: Frame, look: Look) -> Capsule | None:
+    palm, (x, y) = size_of_hand(hand), hand[[4, 5, 8, 9, 12], :2].mean(0).astype(int).tolist()
+    if (window := grown((x, y, x, y), round(_HALF * palm), frame.grid)) is None:
+        return None
+    logits = look(frame.bright, window, _PATCHES)
+    pieces, cells, capsule = imaging.components(logits > 0), np.zeros(0, complex), None
+    for number in sorted(np.unique(pieces[logits >= _HINT]), key=lambda each: -logits[pieces == each].sum()):
+        piece = np.argwhere(pieces == number) @ (1j, 1) + complex(*window[:2])
+        if _gap(piece, hand) < _GRIP * palm:
+            fitted = _fitted(both := np.r_[cells, piece])
+            if capsule is None or fitted.radius < _GROWTH * capsule.radius:
+                cells, capsule = both, fitted
+    return capsule and _gripped(capsule, hand)
+
+
+def _gripped(capsule: Capsule, hand: Float32Array) -> Capsule | None:
+    """A capsule that goes on into the fingers; None unless it is slender, and points at them.
+
+    Other things beside a hand are mostly a badge, or lie on a table.
+    """
+    length, axis, palm = abs(capsule.half), direction(capsule.half), size_of_hand(hand)
+    grip = (middle_of_hand(hand[2:]) - capsule.centre) / axis
+    if capsule.radius > min(_THICKEST * palm, length / (_SLENDER - 1)) or abs(grip.imag) > _GRIP * palm:
+        return None
+    first, last, radius = min(-length, grip.real), max(length, grip.real), capsule.radius - _BLUR * palm
+    return Capsule(capsule.centre + axis * (first + last) / 2, axis * (last - first) / 2, max(radius, _BLUR * palm))
+
+
+def _gap(points: np.ndarray, hand: Float32Array) -> float:
+    """The least distance between points (n,) and the fingers of a hand. A watch is at its wrist."""
+    return float(abs(points[:, None] - hand[2:, :2] @ (1, 1j)).min())
+
+
+def _fitted(cells: np.ndarray) -> Capsule:
+    """The capsule along the main axis of cells (n,)."""
+    offsets = cells - cells.mean()
+    along = offsets / (axis := np.exp(0.5j * np.angle((offsets**2).sum())))
+    radius, (first, last) = max(0.5, 1.7 * float(along.imag.std())), (along.real.min(), along.real.max())
+    return Capsule(cells.mean() + axis * (first + last) / 2, axis * max(0, (last - first) / 2 - radius), radius)
+
+
+def with_props(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyframe]:
+    """Yield keyframes with `Detection.props`: what is seen in a hand time and again. Its gaps are bridged."""
+    voted = (_voted(keyframe, near, tuning) for keyframe, near in with_context(keyframes, _CONTEXT))
+    return starmap(_without_flashes, with_context(voted, _CONTEXT))
+
+
+def _voted(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Keyframe:
+    people = keyframe.detections
+    if any(each.grasped is not None for each in near):
+        people = tuple(_with_lasting(each, near, near.index(keyframe), tuning) for each in people)
+    return replace(keyframe, detections=people, grasped=None)
+
+
+def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """No prop is there in one keyframe alone. Where two hands are confused, one can inherit the votes of the other."""
+    index = near.index(keyframe)
+    others = (each for one in near[max(0, index - 1) : index + 2] if one is not keyframe for each in one.detections)
+    owners = {each.track for each in others if each.props is not None}
+    people = (each if each.track in owners else replace(each, props=None) for each in keyframe.detections)
+    return replace(keyframe, detections=tuple(people))
+
+
+def _with_lasting(person: Detection, near: Sequence[Keyframe], index: int, tuning: Tuning) -> Detection:
+    found, cost = list[tuple[float, int, complex, Float32Array]](), tuning.lasting_seconds
+    for side, group in enumerate(HANDS):
+        if person.keypoints is None or (hand := person.keypoints[group])[0, 2] < VISIBLE or size_of_hand(hand) < 1:
+            continue
+        before = [*_votes(hand, person.track, near[index::-1])]
+        votes = [*before[:0:-1], *_votes(hand, person.track, near[index:])]
+        seconds = np.diff([each.time for each in votes], prepend=-np.inf).clip(max=tuning.keyframe_seconds)
+        evidence = seconds * [1 if each.capsule else _MISSED for each in votes]
+        if (support := evidence.clip(0).sum()) > cost and holds(evidence.tolist(), len(before) - 1, cost):
+            capsule, palm = _mean(votes, hand), size_of_hand(hand)
+            found.append((support, side, middle_of_hand(hand) + capsule.centre, capsule.row / palm))
+    if len(found) == 2 and abs(found[0][2] - found[1][2]) < _SAME * palm:
+        found = [max(found, key=lambda each: each[0])]
+    props = np.zeros((len(HANDS), 5), np.float32)
+    for _, side, _, row in found:
+        props[side] = row
+    return replace(person, props=props) if found else person
+
+
+def _votes(hand: Float32Array, track: int, keyframes: Sequence[Keyframe]) -> Iterator[_Vote]:
+    """Follow a hand from the first of some keyframes through those in which it is found."""
+    for keyframe in keyframes:
+        own = (one for each in keyframe.detections if each.track == track for one in each.hands)
+        steps = ((abs(middle_of_hand(each) - middle_of_hand(hand)), each) for each in own)
+        step, found = min(steps, key=lambda each: each[0], default=(np.inf, hand))
+        if step <= _STEP * size_of_hand(hand):
+            hand, capsules = found, map(Capsule.of, () if keyframe.grasped is None else keyframe.grasped)
+            gaps = ((_gap(np.linspace(*each.ends, 9), found) - each.radius, each) for each in capsules)
+            gap, capsule = min(gaps, key=lambda each: each[0], default=(np.inf, None))
+            yield _Vote(keyframe.time - keyframes[0].time, hand, capsule if gap < _GRIP * size_of_hand(hand) else None)
+
+
+def _mean(votes: Iterable[_Vote], hand: Float32Array) -> Capsule:
+    """The mean of capsules, each moved and turned with its hand to this one, and relative to the middle of that."""
+    moved, weights = list[tuple[complex, complex, float]](), list[float]()
+    for time, then, capsule in votes:
+        if capsule:
+            old, new = (each[:, :2] @ (1, 1j) - middle_of_hand(each) for each in (then, hand))
+            turn = np.exp(1j * np.angle(np.vdot(old, new)))
+            moved.append(((capsule.centre - middle_of_hand(then)) * turn, capsule.half * turn, capsule.radius))
+            weights.append(np.exp(-abs(time) / _MEMORY) * (abs(capsule.half) + 1) ** 2)  # short ones are pieces
+    centres, halves, radii = np.transpose(moved)
+    centre, square, length, radius = np.average([centres, halves**2, abs(halves), radii], 1, weights)
+    return Capsule(centre, length.real * np.exp(0.5j * np.angle(square)), radius.real)  # an axis has no sign
