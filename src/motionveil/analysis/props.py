@@ -5,6 +5,7 @@ That is a plain capsule of five numbers, which change no cover. Points are compl
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import starmap
 from typing import NamedTuple
 
@@ -29,7 +30,7 @@ _SLENDER = 2.5  # least ratio of its length to its width
 _GROWTH = 1.3  # factor by which its radius may grow with a further piece, such as one on the other side of a fist
 _CONTEXT, _MEMORY = 1.5, 0.2  # seconds before and after that vote, and in which a vote on the shape loses a factor e
 _MISSED = -0.5  # the evidence of a keyframe without it, against 1 of one with it
-_STEP, _SAME = 2.0, 0.7  # in palms: the farthest move of a hand between keyframes; and within which two props are one
+_STEP, _SAME = 2.0, 1.5  # in palms: the farthest move of a hand between keyframes; and within which two props are one
 
 
 class _Vote(NamedTuple):
@@ -38,6 +39,15 @@ class _Vote(NamedTuple):
     time: float
     hand: Float32Array
     capsule: Capsule | None
+
+
+class _Prop(NamedTuple):
+    """What is in one of somebody's hands, relative to the middle of that. support: the seconds for which it is seen."""
+
+    support: float
+    owner: Detection
+    side: int
+    capsule: Capsule
 
 
 def with_grasped(keyframe: Keyframe, frame: Frame, look: Look) -> Keyframe:
@@ -95,14 +105,22 @@ def with_props(keyframes: Iterable[Keyframe], tuning: Tuning) -> Iterator[Keyfra
 
 
 def _voted(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Keyframe:
-    people = keyframe.detections
-    if any(each.grasped is not None for each in near):
-        people = tuple(_with_lasting(each, near, near.index(keyframe), tuning) for each in people)
-    return replace(keyframe, detections=people, grasped=None)
+    """Of props that are close to each other, only the likeliest stays: two hands hold one thing, or hand it over."""
+    owners = keyframe.detections if any(each.grasped is not None for each in near) else ()
+    found = (one for each in owners for one in _lasting(each, near, near.index(keyframe), tuning))
+    props, places = dict[Detection, Float32Array](), list[complex]()
+    for _, owner, side, capsule in sorted(found, key=lambda each: -each.support):
+        hand = np.array(owner.keypoints)[HANDS[side]]
+        palm, place = size_of_hand(hand), middle_of_hand(hand) + capsule.centre
+        if all(abs(place - each) >= _SAME * palm for each in places):
+            props.setdefault(owner, np.zeros((len(HANDS), 5), np.float32))[side] = capsule.row / palm
+            places.append(place)
+    people = (replace(each, props=props[each]) if each in props else each for each in keyframe.detections)
+    return replace(keyframe, detections=tuple(people), grasped=None)
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """No prop is there in one keyframe alone. Where two hands are confused, one can inherit the votes of the other."""
+    """Nobody has a prop in one keyframe alone."""
     index = near.index(keyframe)
     others = (each for one in near[max(0, index - 1) : index + 2] if one is not keyframe for each in one.detections)
     owners = {each.track for each in others if each.props is not None}
@@ -110,37 +128,34 @@ def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
     return replace(keyframe, detections=tuple(people))
 
 
-def _with_lasting(person: Detection, near: Sequence[Keyframe], index: int, tuning: Tuning) -> Detection:
-    found, cost = list[tuple[float, int, complex, Float32Array]](), tuning.lasting_seconds
+def _lasting(person: Detection, near: Sequence[Keyframe], index: int, tuning: Tuning) -> Iterator[_Prop]:
     for side, group in enumerate(HANDS):
         if person.keypoints is None or (hand := person.keypoints[group])[0, 2] < VISIBLE or size_of_hand(hand) < 1:
             continue
         before = [*_votes(hand, person.track, near[index::-1])]
         votes = [*before[:0:-1], *_votes(hand, person.track, near[index:])]
         seconds = np.diff([each.time for each in votes], prepend=-np.inf).clip(max=tuning.keyframe_seconds)
-        evidence = seconds * [1 if each.capsule else _MISSED for each in votes]
+        evidence, cost = seconds * [1 if each.capsule else _MISSED for each in votes], tuning.lasting_seconds
         if (support := evidence.clip(0).sum()) > cost and holds(evidence.tolist(), len(before) - 1, cost):
-            capsule, palm = _mean(votes, hand), size_of_hand(hand)
-            found.append((support, side, middle_of_hand(hand) + capsule.centre, capsule.row / palm))
-    if len(found) == 2 and abs(found[0][2] - found[1][2]) < _SAME * palm:
-        found = [max(found, key=lambda each: each[0])]
-    props = np.zeros((len(HANDS), 5), np.float32)
-    for _, side, _, row in found:
-        props[side] = row
-    return replace(person, props=props) if found else person
+            yield _Prop(support, person, side, _mean(votes, hand))
 
 
 def _votes(hand: Float32Array, track: int, keyframes: Sequence[Keyframe]) -> Iterator[_Vote]:
-    """Follow a hand from the first of some keyframes through those in which it is found."""
+    """Follow a hand from the first of some keyframes through those in which it is found, and not just the other."""
+    both = [hand]
     for keyframe in keyframes:
-        own = (one for each in keyframe.detections if each.track == track for one in each.hands)
-        steps = ((abs(middle_of_hand(each) - middle_of_hand(hand)), each) for each in own)
-        step, found = min(steps, key=lambda each: each[0], default=(np.inf, hand))
-        if step <= _STEP * size_of_hand(hand):
-            hand, capsules = found, map(Capsule.of, () if keyframe.grasped is None else keyframe.grasped)
-            gaps = ((_gap(np.linspace(*each.ends, 9), found) - each.radius, each) for each in capsules)
-            gap, capsule = min(gaps, key=lambda each: each[0], default=(np.inf, None))
-            yield _Vote(keyframe.time - keyframes[0].time, hand, capsule if gap < _GRIP * size_of_hand(hand) else None)
+        own = [one for each in keyframe.detections if each.track == track for one in each.hands]
+        found = min(own, key=partial(_step, hand), default=None)
+        if found is None or _step(hand, found) > min(_STEP * size_of_hand(hand), *map(partial(_step, found), both)):
+            continue
+        hand, both, capsules = found, own, map(Capsule.of, () if keyframe.grasped is None else keyframe.grasped)
+        gaps = ((_gap(np.linspace(*each.ends, 9), found) - each.radius, each) for each in capsules)
+        gap, capsule = min(gaps, key=lambda each: each[0], default=(np.inf, None))
+        yield _Vote(keyframe.time - keyframes[0].time, hand, capsule if gap < _GRIP * size_of_hand(hand) else None)
+
+
+def _step(hand: Float32Array, other: Float32Array) -> float:
+    return abs(middle_of_hand(hand) - middle_of_hand(other))
 
 
 def _mean(votes: Iterable[_Vote], hand: Float32Array) -> Capsule:

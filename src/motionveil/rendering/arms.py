@@ -5,9 +5,9 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
-from .._core.types import Float32Array, UInt8Array
+from .._core.types import Float32Array, Silhouette, UInt8Array
 from ..imaging import components, dilate
-from ..scene.keypoints import FINGERS, Capsule, direction
+from ..scene.keypoints import FINGERS, Capsule, direction, middle_of_hand, size_of_hand
 from .cloth import Cloth
 from .forearms import Forearm
 from .hands import as_points, tubes_of
@@ -20,7 +20,7 @@ _LIGHTER = 1.06  # brightness of a sleeve relative to the trunk, from which it m
 _PALM = 0.4  # its length in upper arms
 _FINE, _COARSE = (48, 192), (16, 56)  # see `Window.around`: for a hand with fingers, and for one without
 _WEDGE = 0.7 + 0.3j, 0.7 - 0.3j, 4 - 1.5j, 4 + 1.5j  # where a silhouette stays around a forearm, in palms
-_PROP = 216, 226, 238  # for all things in hands: their own colour may be that of skin, and a dark one suggests a weapon
+_PROP = 96, 208, 224  # plainly artificial: a dark stick would suggest a knife, and a white one a cigarette
 Sleeved = Sequence[tuple[Forearm, Colour]]
 
 
@@ -47,9 +47,12 @@ def hand_of(side: Side, reach: float, scale: float) -> Layer:
     return _hand(hand, wrist, wrist + 0.18 * (elbow - wrist), reach, scale, sides)._replace(opacity=side.opacity)
 
 
-def prop_of(capsule: Capsule, scale: float) -> Layer:
-    """What is in a hand."""
-    return solid([[Ball(each, 0, capsule.radius) for each in capsule.ends]], _PROP, scale, _FINE)
+def props_in(hands: Sequence[Float32Array], person: Silhouette, scale: float) -> Iterator[Layer]:
+    """Yield those of somebody's props that are in one of the hands (21, 4) that are drawn. Others would float."""
+    for capsule, opacity in ((Capsule.of(row), opacity) for row, opacity in person.props):
+        if any(abs(capsule.centre - middle_of_hand(x)) < abs(capsule.half) + size_of_hand(x) for x in hands):
+            tube = [Ball(each, 0, capsule.radius) for each in capsule.ends]
+            yield solid([tube], _PROP, scale, _FINE)._replace(opacity=opacity)
 
 
 def traced_arms(arms: Sleeved, cloth: Cloth, scale: float) -> Iterator[Layer]:

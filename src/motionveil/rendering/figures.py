@@ -11,13 +11,12 @@ import numpy as np
 
 from .._core.types import BODY_PARTS, Float32Array, Silhouette, UInt8Array
 from ..scene.keypoints import (
-    Capsule,
     Head,
     direction,
     size_of_hand,
 )
 from ..scene.scene import FRINGE, HEAD, has_values
-from .arms import Sleeved, clothe, hand_of, prop_of, sleeve_of, traced_arms
+from .arms import Sleeved, clothe, hand_of, props_in, sleeve_of, traced_arms
 from .cloth import Cloth, Waist
 from .forearms import Forearm, is_lone_hand
 from .heads import HAIR, SKIN, Heads, skull_of
@@ -98,7 +97,8 @@ def layers_of(
         add(sleeve_of(side, reach, skull, outfit.top, cloth, scale), side)
         if side.hand is None:
             add(hand_of(side, reach, scale), side)
-    layers += (prop_of(Capsule.of(row), scale)._replace(opacity=opacity) for row, opacity in person.props)
+    hands = [*(each.hand for each in sides if each.opacity), *(each.hand for each in outfit.forearms)]
+    layers += props_in([each for each in hands if each is not None], person, scale)
     for side in sides:  # nothing hides fingers that were seen
         if side.hand is not None and side.opacity:
             add(hand_of(side, reach, scale), side)
