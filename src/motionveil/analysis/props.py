@@ -31,6 +31,7 @@ _GROWTH = 1.3  # factor by which its radius may grow with a further piece, such 
 _CONTEXT, _MEMORY = 1.5, 0.2  # seconds before and after that vote, and in which a vote on the shape loses a factor e
 _MISSED = -0.5  # the evidence of a keyframe without it, against 1 of one with it
 _STEP, _SAME = 2.0, 1.5  # in palms: the farthest move of a hand between keyframes; and within which two props are one
+_CLASPED = 1.0  # palms by which a hand may be nearer to where the other was, as both move together
 
 
 class _Vote(NamedTuple):
@@ -145,8 +146,8 @@ def _votes(hand: Float32Array, track: int, keyframes: Sequence[Keyframe]) -> Ite
     both = [hand]
     for keyframe in keyframes:
         own = [one for each in keyframe.detections if each.track == track for one in each.hands]
-        found = min(own, key=partial(_step, hand), default=None)
-        if found is None or _step(hand, found) > min(_STEP * size_of_hand(hand), *map(partial(_step, found), both)):
+        found, palm = min(own, key=partial(_step, hand), default=None), size_of_hand(hand)
+        if found is None or _step(hand, found) > min(_STEP * palm, *(_step(x, found) + _CLASPED * palm for x in both)):
             continue
         hand, both, capsules = found, own, map(Capsule.of, () if keyframe.grasped is None else keyframe.grasped)
         gaps = ((_gap(np.linspace(*each.ends, 9), found) - each.radius, each) for each in capsules)
