@@ -30,6 +30,7 @@ _NEW, _PROOF = 3.6, 7.0  # the latter for a new thing, and its sum with the firs
 _SEARCH, _CLOSE = 200, 81  # patches of these looks
 _AROUND, _CONTEXT = 2.2, 0.4  # least sides of a close look, relative to the lengths of a thing and of its owner
 _SIDE = 56  # the same in cells
+_LONG = 113  # cells from which a thing gets the finer look; a coarse outline takes in fingers, cloth and other things
 _PEOPLE, _THINGS = 4, 6  # the most who are searched, and the most that are followed
 _LARGE, _LEAST = 0.25, 20  # least length of somebody who is searched, relative to the short side; and cells of a thing
 _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
@@ -201,7 +202,8 @@ def _looked_at(expected: _Seen, is_alike: Mask | None, look: Look) -> _Seen | No
     place, former, frame, context = expected
     (left, top, right, bottom), side = place.box, max(context, round(_AROUND * max(former.shape)))
     x, y = (left + right) // 2, (top + bottom) // 2
-    logits = look(frame.bright, window := grown((x, y, x, y), side // 2, frame.grid) or place.box, _CLOSE)
+    window = grown((x, y, x, y), side // 2, frame.grid) or place.box
+    logits = look(frame.bright, window, _SEARCH if max(former.shape) > _LONG else _CLOSE)
     if is_alike is not None:  # its last view calms its outline, bridges a blur, and keeps it from what it touches
         distances = imaging.distance_transform(place.within(window) == 0) / np.sqrt(place.cells.sum())
         logits -= _ELSEWHERE * (3 * distances).clip(max=1)
