@@ -11,6 +11,7 @@ import numpy as np
 
 from .. import imaging
 from .._core.types import Float32Array, Mask, UInt8Array
+from ..scene.keypoints import ELBOW, HANDS, VISIBLE, WRIST, middle_of_hand, reach_of, size_of_hand
 from ..scene.motion import grown
 from ..scene.scene import (
     PERSON,
@@ -27,11 +28,12 @@ from .keyframes import Frame
 _VETO, _HINT = -3.0, 1.0  # logits in a look at somebody: below which a thing is given up, and from which one is tried
 _AGAIN, _SURE = 1.8, 2.6  # those in close looks: the least in any, and the least median in a stretch
 _NEW, _PROOF = 3.6, 7.0  # the latter for a new thing, and its sum with the first look; below, cuffs and hair pass
-_SEARCH, _CLOSE = 200, 81  # patches of these looks
+_SEARCH, _CLOSE, _AT_HAND = 200, 81, 100  # patches of these looks, and of one at a hand
 _AROUND, _CONTEXT = 2.2, 0.4  # least sides of a close look, relative to the lengths of a thing and of its owner
 _SIDE = 56  # the same in cells
 _LONG = 113  # cells from which a thing gets the finer look; a coarse outline takes in fingers, cloth and other things
 _PEOPLE, _THINGS = 4, 6  # the most who are searched, and the most that are followed
+_HANDS, _PALM, _REACH = 4, 6, 2.2  # the most hands that get a look, their least palm in cells, and its radius in palms
 _LARGE, _LEAST = 0.25, 20  # least length of somebody who is searched, relative to the short side; and cells of a thing
 _GROWTH = 2.5  # factor by which the area of a thing may grow within a stretch, or else its outline has spilled
 _ALIKE, _SAME = 18, 0.99  # levels by which a cell may change, and the share of such cells from which no look is needed
@@ -163,8 +165,30 @@ def _searched(frame: Frame, detections: Iterable[Detection], look: Look) -> tupl
         if length >= _LARGE * min(frame.grid) and (window := grown(person.box, length // 8, frame.grid)):
             best[slices(window)] = np.fmax(best[slices(window)], logits := look(frame.bright, window, _SEARCH))
             hints += (_Seen(*each, frame, max(_SIDE, round(_CONTEXT * length))) for each in _things(logits, window))
-    hints = [each for each in hints if each.thing.score >= _HINT and _share(each, covered)]
+    hints = [each for each in hints if each.thing.score >= _HINT]
+    hints = [each for each in (*hints, *_in_hands(frame, people, look)) if _share(each, covered)]
     return nlargest(2 * _THINGS, hints, lambda each: each.thing.score), best < _VETO
+
+
+def _in_hands(frame: Frame, people: Iterable[Detection], look: Look) -> Iterator[_Seen]:
+    """Yield what is surely a thing near the largest hands. A look at all of somebody misses a glass or a book."""
+    for palm, middle in nlargest(_HANDS, (one for each in people for one in _hands(each)), lambda each: each[0]):
+        x, y, radius = round(middle.real), round(middle.imag), round(_REACH * palm)
+        if palm >= _PALM and (window := grown((x, y, x, y), max(radius, _SIDE // 3), frame.grid)):
+            things = _things(look(frame.bright, window, _AT_HAND), window)
+            yield from (_Seen(*each, frame, max(_SIDE, 2 * radius)) for each in things if each[0].score >= _NEW)
+
+
+def _hands(person: Detection) -> Iterator[tuple[float, complex]]:
+    """Yield the length of the palm and the middle of each hand, in cells. A thing often hides the fingers."""
+    if (keypoints := person.keypoints) is None:
+        return
+    for side, group in enumerate(HANDS):
+        if (hand := keypoints[group]).any():
+            yield size_of_hand(hand), middle_of_hand(hand[2:])
+        elif keypoints[WRIST + side, 2] >= VISIBLE:
+            wrist, elbow = (complex(*keypoints[each + side, :2]) for each in (WRIST, ELBOW))
+            yield 0.4 * reach_of(keypoints), wrist + 0.35 * (wrist - elbow)
 
 
 def _followed(last: _Seen, frames: Iterable[Frame], look: Look) -> Iterator[_Seen]:
