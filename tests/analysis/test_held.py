@@ -7,18 +7,23 @@ import numpy as np
 import pytest
 
 from motionveil import Rectangle, Where
-from motionveil._core.types import BODY_PARTS, Mask, UInt8Array
+from motionveil._core.types import BODY_PARTS, Float32Array, Mask, UInt8Array
+from motionveil.analysis.held import Look, with_held
+from motionveil.analysis.keyframes import Frame
 from motionveil.analysis.sources import TORSO
+from motionveil.imaging import dilate
 from motionveil.pipeline.methods import where_in
 from motionveil.rendering.cover import feather
 from motionveil.rendering.objects import protected
 from motionveil.rendering.selection import Selection, _merged
 from motionveil.scene.edits import Edit
 from motionveil.scene.frames import SceneFrame, Subject
-from motionveil.scene.scene import FRINGE, HEAD, Detection
+from motionveil.scene.keypoints import HANDS, HIP, WRIST
+from motionveil.scene.scene import FRINGE, HEAD, Box, Detection, Keyframe, slices
 from motionveil.scene.storage import Scene, decoded, encoded
 
 from ..conftest import clips_of
+from .test_persistence import walker
 from .world import RED, THING, TOP, ColourFinder, covered, film, pixels_of, scene_of
 
 COUNT = 50
@@ -212,3 +217,44 @@ def test_a_thing_uncovers_nobody_whom_another_source_found() -> None:
     frames = SceneFrame(0, (20, 20), None, [], held), SceneFrame(0, (20, 20), None, [Subject([person], [1.0])])
     for order in (frames, frames[::-1]):
         assert np.array(_merged(order).held)[10, [4, 16]].tolist() == [False, True]
+
+
+def held_by(person: Detection, picture: UInt8Array, look: Look) -> Mask:
+    """What is held in the last frame of a video in which nothing moves."""
+    grid, flow = (picture.shape[0], picture.shape[1]), np.zeros((8, 8, 2), np.float32)
+    frames = [replace(Frame.alone(picture, n, None), time=n / 25, flow=flow if n else None) for n in range(12)]
+    keyframes = (Keyframe(x.index, (x.time,), None, np.zeros(grid, bool), (person,)) for x in frames)
+    *_, last = with_held(keyframes, [frames[:1], frames[1:]], look)
+    return np.zeros(grid, bool) if last.held is None else last.held[-1]
+
+
+@pytest.mark.parametrize(
+    ("found", "logit", "is_held"), [("fingers", 5, True), ("wrist", 5, True), ("fingers", 3, False), ("", 5, False)]
+)
+def test_a_thing_that_only_a_look_at_a_hand_shows_is_held(found: str, logit: float, is_held: bool) -> None:
+    picture, keypoints = np.full((200, 200, 3), 128, np.uint8), np.array(walker().keypoints)
+    picture[85:109, 88:112], keypoints[WRIST:HIP] = THING, (100, 110, bool(found), 0)
+    if found == "fingers":
+        keypoints[WRIST:HIP, 2], keypoints[HANDS[0]] = 0, (100, 110, 1, 0)
+        keypoints[HANDS[0]][1:, 1] = 98
+
+    def look(image: UInt8Array, window: Box, patches: int) -> Float32Array:
+        seen = {200: -1, 100: logit}.get(patches, 5)
+        return np.where((image[slices(window)] == THING).all(2), np.float32(seen), np.float32(-5))
+
+    person = Detection(40, 10, np.full((180, 56), TORSO, np.uint8), 0.9, keypoints=keypoints)
+    assert held_by(person, picture, look)[100, 100] == is_held
+
+
+def test_a_large_thing_is_outlined_without_the_cloth_around_it() -> None:
+    picture = np.full((360, 360, 3), RED, np.uint8)
+    picture[120:240, 120:240] = THING
+
+    def look(image: UInt8Array, window: Box, patches: int) -> Float32Array:
+        """Its outlines are too wide by a sixth of a patch."""
+        is_thing = (image[slices(window)] == THING).all(2)
+        return np.where(dilate(is_thing, (is_thing.size / patches) ** 0.5 / 6), np.float32(5), np.float32(-5))
+
+    held = held_by(Detection(20, 20, np.full((320, 320), TORSO, np.uint8), 0.9), picture, look)
+    assert held[120:240, 120:240].all()
+    assert held[180].sum() <= 128

@@ -11,7 +11,7 @@ from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
 from motionveil.rendering.layers import lay
 from motionveil.rendering.necks import is_head_alone
-from motionveil.rendering.outlines import continued_behind
+from motionveil.rendering.outlines import continued_behind, with_whole_trunk
 from motionveil.rendering.selection import Selection, Where, _Choice
 from motionveil.scene.frames import SceneFrame, Subject
 from motionveil.scene.keypoints import BODY, ELBOW, HANDS, HIP, KEYPOINTS, WRIST, Head
@@ -164,3 +164,18 @@ def test_a_head_is_alone_unless_its_trunk_is_hidden_too(more: list[str], is_hand
     person = Subject([head], [1.0]).silhouette(GRID, [*HEAD, *(1 + BODY_PARTS.index(each) for each in more)])
     assert person is not None
     assert is_head_alone(person) == ("torso" not in more)
+
+
+@pytest.mark.parametrize(
+    ("side", "is_hidden", "is_closed"), [(100, True, True), (100, False, False), (30, True, False)]
+)
+def test_a_close_trunk_goes_on_behind_a_thing_unless_background_shows(
+    side: int, is_hidden: bool, is_closed: bool
+) -> None:
+    cells, hidden = np.full((side, side), TORSO, np.uint8), np.ones(GRID, bool)
+    cells[side // 2 :, side // 4 : -side // 4] = 0
+    hidden[row := 3 * side // 4, 50 + side // 2] = is_hidden
+    person = with_whole_trunk(silhouette_of(Detection(50, 0, cells, 0.9)), hidden)
+    parts = Detection(*person.box[:2], person.parts * (person.shares > 0.5), 0).within((0, 0, *GRID))
+    assert parts[row, 50 + side // 2] == is_closed * TORSO
+    assert not parts[side + 2 :].any()

@@ -164,19 +164,24 @@ def _searched(frame: Frame, detections: Iterable[Detection], look: Look) -> tupl
         length = max(person.cells.shape)
         if length >= _LARGE * min(frame.grid) and (window := grown(person.box, length // 8, frame.grid)):
             best[slices(window)] = np.fmax(best[slices(window)], logits := look(frame.bright, window, _SEARCH))
-            hints += (_Seen(*each, frame, max(_SIDE, round(_CONTEXT * length))) for each in _things(logits, window))
+            hints += (_Seen(*each, frame, _context_of(person)) for each in _things(logits, window))
     hints = [each for each in hints if each.thing.score >= _HINT]
     hints = [each for each in (*hints, *_in_hands(frame, people, look)) if _share(each, covered)]
     return nlargest(2 * _THINGS, hints, lambda each: each.thing.score), best < _VETO
 
 
 def _in_hands(frame: Frame, people: Iterable[Detection], look: Look) -> Iterator[_Seen]:
-    """Yield what is surely a thing near the largest hands. A look at all of somebody misses a glass or a book."""
-    for palm, middle in nlargest(_HANDS, (one for each in people for one in _hands(each)), lambda each: each[0]):
+    """Yield what is surely a thing near the largest hands. A look at all of somebody misses the glass in one."""
+    hands = ((*hand, person) for person in people for hand in _hands(person))
+    for palm, middle, person in nlargest(_HANDS, hands, lambda each: each[0]):
         x, y, radius = round(middle.real), round(middle.imag), round(_REACH * palm)
         if palm >= _PALM and (window := grown((x, y, x, y), max(radius, _SIDE // 3), frame.grid)):
             things = _things(look(frame.bright, window, _AT_HAND), window)
-            yield from (_Seen(*each, frame, max(_SIDE, 2 * radius)) for each in things if each[0].score >= _NEW)
+            yield from (_Seen(*each, frame, _context_of(person)) for each in things if each[0].score >= _NEW)
+
+
+def _context_of(person: Detection) -> int:
+    return max(_SIDE, round(_CONTEXT * max(person.cells.shape)))
 
 
 def _hands(person: Detection) -> Iterator[tuple[float, complex]]:

@@ -3,7 +3,7 @@
 That is a plain capsule of five numbers, which change no cover. Points are complex numbers x + iy, in cells.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import starmap
@@ -16,7 +16,7 @@ from .._core.types import Float32Array
 from ..scene.context import with_context
 from ..scene.keypoints import HANDS, VISIBLE, Capsule, direction, middle_of_hand, size_of_hand
 from ..scene.motion import grown
-from ..scene.scene import Detection, Keyframe
+from ..scene.scene import Box, Detection, Keyframe
 from .held import Look
 from .keyframes import Frame
 from .persistence import holds
@@ -54,15 +54,18 @@ class _Prop(NamedTuple):
 def with_grasped(keyframe: Keyframe, frame: Frame, look: Look) -> Keyframe:
     """Set `Keyframe.grasped`. Seen from close to a hand, far smaller things are found than in all of somebody."""
     hands = sorted((hand for each in keyframe.detections for hand in each.hands), key=size_of_hand)[-_HANDS:]
-    found = [each for hand in hands if size_of_hand(hand) >= _PALM and (each := _capsule_in(hand, frame, look))]
+    if not (hands := [each for each in hands if size_of_hand(each) >= _PALM]):
+        return keyframe
+    in_frame = partial(look, frame.bright)
+    found = [each for hand in hands if (each := _capsule_in(hand, frame.grid, in_frame))]
     return replace(keyframe, grasped=np.stack([each.row for each in found]) if found else None)
 
 
-def _capsule_in(hand: Float32Array, frame: Frame, look: Look) -> Capsule | None:
+def _capsule_in(hand: Float32Array, grid: tuple[int, int], look: Callable[[Box, int], Float32Array]) -> Capsule | None:
     palm, (x, y) = size_of_hand(hand), hand[[4, 5, 8, 9, 12], :2].mean(0).astype(int).tolist()
-    if (window := grown((x, y, x, y), round(_HALF * palm), frame.grid)) is None:
+    if (window := grown((x, y, x, y), round(_HALF * palm), grid)) is None:
         return None
-    logits = look(frame.bright, window, _PATCHES)
+    logits = look(window, _PATCHES)
     pieces, cells, capsule = imaging.components(logits > 0), np.zeros(0, complex), None
     for number in sorted(np.unique(pieces[logits >= _HINT]), key=lambda each: -logits[pieces == each].sum()):
         piece = np.argwhere(pieces == number) @ (1j, 1) + complex(*window[:2])

@@ -40,8 +40,7 @@ def with_visible_things(frames: Iterable[SceneFrame], margin: float, seconds: fl
         # Counted in frames, the verdict is the same all along a track.
         least = max(sum(each.time < now.time for each in near), sum(each.time > now.time for each in near))
         things = [_unswollen(each, now.time) for each in _tracks(near) if now.time in each and len(each) > least]
-        held = union([*things, *(_at_rest(each, now, near, least) for each in now.links)], now.frame.grid)
-        yield replace(now.frame, held=held if held.any() else None)
+        yield replace(now.frame, held=union(things, now.frame.grid) if things else None)
 
 
 def _linked(frames: Iterable[SceneFrame], margin: float) -> Iterator[_Shown]:
@@ -74,15 +73,6 @@ def _tracks(frames: Iterable[_Shown]) -> Iterable[dict[float, Detection]]:
         for new, old in links.items():
             tracks[new] = tracks.pop(old, {}) | {time: new}
     return tracks.values()
-
-
-def _at_rest(thing: Detection, now: _Shown, near: Sequence[_Shown], least: int) -> Detection:
-    """The cells of a thing that are outlined in more than so many frames in a row. Tracks break where things touch."""
-    own = (each.links for each in near)
-    masks = [np.any([thing.cells * 0, *(one.within(thing.box) for one in each)], 0) for each in own]
-    index = [each.time for each in near].index(now.time)
-    counts = sum(np.logical_and.accumulate(masks[index::way]).sum(0) for way in (-1, 1))
-    return replace(thing, cells=thing.cells * (counts > least + 1))
 
 
 def _unswollen(track: dict[float, Detection], now: float) -> Detection:

@@ -39,8 +39,8 @@ _ARM_AREA = 0.9, 1.3  # areas, in squares of an upper arm, between which a piece
 
 _HALF_TRUNK, _BEND = (0.3, 0.45), 0.3  # where a trunk in profile ends, and the most that it bends; in upper arms
 _PIECE = 0.06  # least share of a silhouette that is joined to the rest behind others; less may be their shoe
-# Relative to the short side: roots of the area of a trunk between which its parts come to be trusted, and a cover's rim.
-_CLOSE_TRUNK, _MARGIN = (0.2, 0.3), 0.03
+_LARGE_TRUNK = 0.2, 0.3  # roots of its area, relative to the short side, between which its parts come to be trusted
+_MARGIN = 0.03  # width of the rim of a cover, which is background, relative to the short side
 _BRIDGE, _GAP = 0.07, (0.2, 0.35)  # the radius of a bridge, and the gaps between which it ends; in roots of the area
 
 
@@ -65,10 +65,10 @@ def with_whole_trunk(person: Silhouette, hidden: Mask) -> Silhouette:
     trunk, side = (person.parts == _TORSO) & (person.shares > 0.5), min(person.grid)
     pieces = components(trunk)
     sizes = np.bincount(pieces[trunk], minlength=1)
-    certainty = np.interp(sizes.max() ** 0.5 / side, _CLOSE_TRUNK, (0, 1))
+    certainty = np.interp(sizes.max() ** 0.5 / side, _LARGE_TRUNK, (0, 1))
     if not certainty or posture_of(person, None, ()).has_joints:
         return person
-    hull = cv2.convexHull(cv2.findNonZero((sizes > _PIECE * sizes.sum())[pieces].view(np.uint8)))
+    hull = cv2.convexHull(cv2.findNonZero((sizes > _PIECE * sizes.max())[pieces].view(np.uint8)))
     is_new = cv2.fillConvexPoly(np.zeros_like(person.parts), hull, 1).view(bool) & (person.shares < certainty)
     is_new &= ~dilate(~hidden, _MARGIN * side)[slices(person.box)]
     parts = np.where(is_new & (person.shares <= 0.5), np.uint8(_TORSO), person.parts)
