@@ -229,20 +229,29 @@ def held_by(person: Detection, picture: UInt8Array, look: Look) -> Mask:
 
 
 @pytest.mark.parametrize(
-    ("found", "logit", "is_held"), [("fingers", 5, True), ("wrist", 5, True), ("fingers", 3, False), ("", 5, False)]
+    ("found", "logits", "length", "is_held"),
+    [
+        ("fingers", (-1, 5), 180, True),
+        ("wrist", (-1, 5), 180, True),
+        ("nothing", (-1, 5), 180, False),
+        ("fingers", (-1, 3), 180, False),
+        ("fingers", (-4, 5), 180, False),
+        ("fingers", (-1, 5), 44, False),
+    ],
+    ids=["fingers", "wrist", "no hand", "doubtful", "vetoed", "distant"],
 )
-def test_a_thing_that_only_a_look_at_a_hand_shows_is_held(found: str, logit: float, is_held: bool) -> None:
+def test_a_look_at_a_hand_finds_a_thing(found: str, logits: tuple[int, int], length: int, is_held: bool) -> None:
     picture, keypoints = np.full((200, 200, 3), 128, np.uint8), np.array(walker().keypoints)
-    picture[85:109, 88:112], keypoints[WRIST:HIP] = THING, (100, 110, bool(found), 0)
+    picture[85:109, 88:112], keypoints[WRIST:HIP] = THING, (100, 110, found == "wrist", 0)
     if found == "fingers":
-        keypoints[WRIST:HIP, 2], keypoints[HANDS[0]] = 0, (100, 110, 1, 0)
+        keypoints[HANDS[0]] = (100, 110, 1, 0)
         keypoints[HANDS[0]][1:, 1] = 98
 
     def look(image: UInt8Array, window: Box, patches: int) -> Float32Array:
-        seen = {200: -1, 100: logit}.get(patches, 5)
+        seen = {200: logits[0], 100: logits[1]}.get(patches, 5)
         return np.where((image[slices(window)] == THING).all(2), np.float32(seen), np.float32(-5))
 
-    person = Detection(40, 10, np.full((180, 56), TORSO, np.uint8), 0.9, keypoints=keypoints)
+    person = Detection(52, 100 - length // 2, np.full((length, 44), TORSO, np.uint8), 0.9, keypoints=keypoints)
     assert held_by(person, picture, look)[100, 100] == is_held
 
 

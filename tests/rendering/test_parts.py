@@ -1,11 +1,12 @@
 """Parts that a mask does not show: those that only landmarks name, and those behind somebody else."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
 import pytest
 
-from motionveil._core.types import BODY_PARTS, Silhouette
+from motionveil._core.types import BODY_PARTS, Mask, Silhouette
 from motionveil.rendering.cloth import Cloth, draw_texture
 from motionveil.rendering.figures import Outfit, layers_of
 from motionveil.rendering.heads import Heads
@@ -166,16 +167,27 @@ def test_a_head_is_alone_unless_its_trunk_is_hidden_too(more: list[str], is_hand
     assert is_head_alone(person) == ("torso" not in more)
 
 
-@pytest.mark.parametrize(
-    ("side", "is_hidden", "is_closed"), [(100, True, True), (100, False, False), (30, True, False)]
-)
-def test_a_close_trunk_goes_on_behind_a_thing_unless_background_shows(
-    side: int, is_hidden: bool, is_closed: bool
-) -> None:
-    cells, hidden = np.full((side, side), TORSO, np.uint8), np.ones(GRID, bool)
+def notched(side: int = 100) -> Detection:
+    """A trunk without a head, which lacks the middle of its lower half."""
+    cells = np.full((side, side), TORSO, np.uint8)
     cells[side // 2 :, side // 4 : -side // 4] = 0
-    hidden[row := 3 * side // 4, 50 + side // 2] = is_hidden
-    person = with_whole_trunk(silhouette_of(Detection(50, 0, cells, 0.9)), hidden)
-    parts = Detection(*person.box[:2], person.parts * (person.shares > 0.5), 0).within((0, 0, *GRID))
-    assert parts[row, 50 + side // 2] == is_closed * TORSO
-    assert not parts[side + 2 :].any()
+    return Detection(100 - side // 2, 0, cells, 0.9)
+
+
+def is_closed(person: Detection, hidden: Mask | None = None, farther: Sequence[Detection] = ()) -> bool:
+    hidden = np.ones(GRID, bool) if hidden is None else hidden
+    whole = with_whole_trunk(silhouette_of(person), hidden, map(silhouette_of, farther))
+    return bool(whole.shares[3 * len(person.cells) // 4 - whole.box[1], 100 - whole.box[0]] == 1)
+
+
+def test_only_a_close_trunk_without_joints_goes_on_behind_a_thing() -> None:
+    assert is_closed(notched())
+    assert not is_closed(notched(36))
+    assert not is_closed(replace(notched(), keypoints=walker().keypoints))
+
+
+def test_a_trunk_does_not_go_on_over_the_background_or_a_child() -> None:
+    hidden = np.ones(GRID, bool)
+    hidden[75, 103] = False
+    assert not is_closed(notched(), hidden)
+    assert not is_closed(notched(), farther=[Detection(85, 60, np.full((30, 30), TORSO, np.uint8), 0.9)])

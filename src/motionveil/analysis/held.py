@@ -160,13 +160,13 @@ def _searched(frame: Frame, detections: Iterable[Detection], look: Look) -> tupl
     """What the largest people may hold, the likeliest first; and the cells in which they clearly hold nothing."""
     people, hints = [each for each in detections if each.label == PERSON], list[_Seen]()
     best, covered = np.full(frame.grid, np.nan, np.float32), union(people, frame.grid)
-    for person in sorted(people, key=lambda each: -area(each.box))[:_PEOPLE]:
-        length = max(person.cells.shape)
-        if length >= _LARGE * min(frame.grid) and (window := grown(person.box, length // 8, frame.grid)):
+    largest = nlargest(_PEOPLE, people, lambda each: area(each.box))
+    for person in (searched := [each for each in largest if max(each.cells.shape) >= _LARGE * min(frame.grid)]):
+        if window := grown(person.box, max(person.cells.shape) // 8, frame.grid):
             best[slices(window)] = np.fmax(best[slices(window)], logits := look(frame.bright, window, _SEARCH))
             hints += (_Seen(*each, frame, _context_of(person)) for each in _things(logits, window))
-    hints = [each for each in hints if each.thing.score >= _HINT]
-    hints = [each for each in (*hints, *_in_hands(frame, people, look)) if _share(each, covered)]
+    hints += (each for each in _in_hands(frame, searched, look) if _share(each, best >= _VETO) > 0.5)
+    hints = [each for each in hints if each.thing.score >= _HINT and _share(each, covered)]
     return nlargest(2 * _THINGS, hints, lambda each: each.thing.score), best < _VETO
 
 

@@ -105,7 +105,8 @@ class StandIn:
             tops = {arm.owner: tops[arm.owner] for arms in traced for arm in arms if arm.owner in tops}  # out of view
             tops |= {each.number: lighting.top(usual.top, each) for each, usual in people}
             for index, ((seen, usual), arms) in enumerate(zip(people, traced, strict=True), 1):
-                person = continued_behind(with_whole_trunk(seen, hidden), (each for each, _ in people[index:]))
+                person = with_whole_trunk(seen, hidden, (each for each, _ in people[: index - 1]))
+                person = continued_behind(person, (each for each, _ in people[index:]))
                 person = continued_along_bones(person, (each for each, _ in people if each is not seen))
                 own = [arm for each in traced for arm in each if arm.owner == seen.number]
                 sleeves = [(arm, tops[arm.owner]) for arm in arms]

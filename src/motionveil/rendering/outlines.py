@@ -57,22 +57,25 @@ def continued_behind(person: Silhouette, nearer: Iterable[Silhouette]) -> Silhou
     return _with_hidden(person, *below, nearer) if below else person
 
 
-def with_whole_trunk(person: Silhouette, hidden: Mask) -> Silhouette:
-    """Somebody close whose trunk has no notches, except where the background shows. hidden: (rows, columns).
+def with_whole_trunk(person: Silhouette, hidden: Mask, farther: Iterable[Silhouette]) -> Silhouette:
+    """Somebody close whose trunk has no notches, except where the background or farther people show.
 
     A silhouette lacks what is in front of it, and a rim around that. Those who have joints get their trunk from these.
+    hidden: the cover (rows, columns).
     """
     trunk, side = (person.parts == _TORSO) & (person.shares > 0.5), min(person.grid)
     pieces = components(trunk)
     sizes = np.bincount(pieces[trunk], minlength=1)
-    certainty = np.interp(sizes.max() ** 0.5 / side, _LARGE_TRUNK, (0, 1))
-    if not certainty or posture_of(person, None, ()).has_joints:
+    reach = side * np.interp(sizes.max() ** 0.5 / side, _LARGE_TRUNK, (0, _LARGE_TRUNK[0]))
+    if not reach or posture_of(person, None, ()).has_joints:
         return person
     hull = cv2.convexHull(cv2.findNonZero((sizes > _PIECE * sizes.max())[pieces].view(np.uint8)))
-    is_new = cv2.fillConvexPoly(np.zeros_like(person.parts), hull, 1).view(bool) & (person.shares < certainty)
+    is_new = cv2.fillConvexPoly(np.zeros_like(person.parts), hull, 1).view(bool) & (distance_transform(~trunk) < reach)
     is_new &= ~dilate(~hidden, _MARGIN * side)[slices(person.box)]
+    for each in farther:
+        is_new &= Detection(*each.box[:2], each.parts, 0).within(person.box) == 0
     parts = np.where(is_new & (person.shares <= 0.5), np.uint8(_TORSO), person.parts)
-    return person._replace(shares=np.where(is_new, np.float32(certainty), person.shares), parts=parts)
+    return person._replace(shares=np.maximum(person.shares, is_new), parts=parts)
 
 
 def continued_along_bones(person: Silhouette, others: Iterable[Silhouette]) -> Silhouette:
