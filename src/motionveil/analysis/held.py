@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from heapq import nlargest
 from itertools import takewhile
 from typing import NamedTuple
@@ -44,6 +45,7 @@ _BADGE, _ENCLOSED = 0.2, 0.75  # of what is worn: its size relative to its owner
 _WITNESSES, _FRAMES = 3, 30  # least number of looks for that median; or of frames, in slow motion
 _PAUSE, _PATIENCE = 0.13, 0.3  # the most seconds between looks; and those for which a thing may be lost, and must last
 Look = Callable[[UInt8Array, Box, int], Float32Array]  # the logits of things in a window, seen with so many patches
+LookInFrame = Callable[[Box, int], Float32Array]  # the same in one frame, which is brightened only once
 
 
 class _Seen(NamedTuple):
@@ -160,23 +162,23 @@ def _searched(frame: Frame, detections: Iterable[Detection], look: Look) -> tupl
     """What the largest people may hold, the likeliest first; and the cells in which they clearly hold nothing."""
     people, hints = [each for each in detections if each.label == PERSON], list[_Seen]()
     best, covered = np.full(frame.grid, np.nan, np.float32), union(people, frame.grid)
-    largest = nlargest(_PEOPLE, people, lambda each: area(each.box))
+    largest, in_frame = nlargest(_PEOPLE, people, lambda each: area(each.box)), partial(look, frame.bright)
     for person in (searched := [each for each in largest if max(each.cells.shape) >= _LARGE * min(frame.grid)]):
         if window := grown(person.box, max(person.cells.shape) // 8, frame.grid):
-            best[slices(window)] = np.fmax(best[slices(window)], logits := look(frame.bright, window, _SEARCH))
+            best[slices(window)] = np.fmax(best[slices(window)], logits := in_frame(window, _SEARCH))
             hints += (_Seen(*each, frame, _context_of(person)) for each in _things(logits, window))
-    hints += (each for each in _in_hands(frame, searched, look) if _share(each, best >= _VETO) > 0.5)
+    hints += (each for each in _in_hands(frame, searched, in_frame) if _share(each, best >= _VETO) > 0.5)
     hints = [each for each in hints if each.thing.score >= _HINT and _share(each, covered)]
     return nlargest(2 * _THINGS, hints, lambda each: each.thing.score), best < _VETO
 
 
-def _in_hands(frame: Frame, people: Iterable[Detection], look: Look) -> Iterator[_Seen]:
+def _in_hands(frame: Frame, people: Iterable[Detection], look: LookInFrame) -> Iterator[_Seen]:
     """Yield what is surely a thing near the largest hands. A look at all of somebody misses the glass in one."""
     hands = ((*hand, person) for person in people for hand in _hands(person))
     for palm, middle, person in nlargest(_HANDS, hands, lambda each: each[0]):
         x, y, radius = round(middle.real), round(middle.imag), round(_REACH * palm)
         if palm >= _PALM and (window := grown((x, y, x, y), max(radius, _SIDE // 3), frame.grid)):
-            things = _things(look(frame.bright, window, _AT_HAND), window)
+            things = _things(look(window, _AT_HAND), window)
             yield from (_Seen(*each, frame, _context_of(person)) for each in things if each[0].score >= _NEW)
 
 

@@ -3,7 +3,7 @@
 That is a plain capsule of five numbers, which change no cover. Points are complex numbers x + iy, in cells.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import starmap
@@ -16,8 +16,8 @@ from .._core.types import Float32Array
 from ..scene.context import with_context
 from ..scene.keypoints import HANDS, VISIBLE, Capsule, direction, middle_of_hand, size_of_hand
 from ..scene.motion import grown
-from ..scene.scene import Box, Detection, Keyframe
-from .held import Look
+from ..scene.scene import Detection, Keyframe
+from .held import Look, LookInFrame
 from .keyframes import Frame
 from .persistence import holds
 from .tuning import Tuning
@@ -61,7 +61,7 @@ def with_grasped(keyframe: Keyframe, frame: Frame, look: Look) -> Keyframe:
     return replace(keyframe, grasped=np.stack([each.row for each in found]) if found else None)
 
 
-def _capsule_in(hand: Float32Array, grid: tuple[int, int], look: Callable[[Box, int], Float32Array]) -> Capsule | None:
+def _capsule_in(hand: Float32Array, grid: tuple[int, int], look: LookInFrame) -> Capsule | None:
     palm, (x, y) = size_of_hand(hand), hand[[4, 5, 8, 9, 12], :2].mean(0).astype(int).tolist()
     if (window := grown((x, y, x, y), round(_HALF * palm), grid)) is None:
         return None
