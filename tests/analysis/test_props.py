@@ -12,7 +12,7 @@ import pytest
 from motionveil import Where, Window, analyse
 from motionveil._core.types import BODY_PARTS, Float32Array, UInt8Array
 from motionveil.analysis.keyframes import Frame
-from motionveil.analysis.props import with_grasped, with_props
+from motionveil.analysis.props import _without_flashes, with_grasped, with_props
 from motionveil.analysis.tuning import Tuning
 from motionveil.fillers.stand_in import StandIn
 from motionveil.rendering.arms import props_in
@@ -100,6 +100,14 @@ def test_a_missed_prop_turns_with_its_hand() -> None:
 @pytest.mark.parametrize(("seen", "count"), [((), 21), ((9, 10), 21), (range(0, 21, 5), 21), ((0,), 1)])
 def test_what_is_seldom_seen_is_not_drawn(seen: Container[int], count: int) -> None:
     assert all(each.detections[0].props is None for each in film(seen, count=count))
+
+
+@pytest.mark.parametrize(("count", "is_drawn"), [(3, False), (8, True)])
+def test_a_prop_does_not_flash_where_keyframes_are_dense(count: int, is_drawn: bool) -> None:
+    empty, props = person(hand()), np.ones((2, 5), np.float32)
+    people = [replace(empty, props=props) if 5 <= n < 5 + count else empty for n in range(20)]
+    near = [Keyframe(n, (n / 10,), None, STILL, (each,)) for n, each in enumerate(people)]
+    assert (_without_flashes(near[6], near).detections[0].props is not None) == is_drawn
 
 
 def test_a_prop_that_is_put_down_goes() -> None:

@@ -6,7 +6,7 @@ That is a plain capsule of five numbers, which change no cover. Points are compl
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import starmap
+from itertools import starmap, takewhile
 from typing import NamedTuple
 
 import numpy as np
@@ -20,7 +20,7 @@ from ..scene.scene import Detection, Keyframe
 from .held import Look, LookInFrame
 from .keyframes import Frame
 from .persistence import holds
-from .tuning import Tuning
+from .tuning import INSTANT, Tuning
 
 _HANDS, _PALM = 4, 10  # the most hands that get a look, the largest first; and their least palm in cells
 _PATCHES, _HALF = 100, 1.7  # of that look, and half its side in palms
@@ -124,11 +124,16 @@ def _voted(keyframe: Keyframe, near: Sequence[Keyframe], tuning: Tuning) -> Keyf
 
 
 def _without_flashes(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """Nobody has a prop in one keyframe alone."""
-    index = near.index(keyframe)
-    others = (each for one in near[max(0, index - 1) : index + 2] if one is not keyframe for each in one.detections)
-    owners = {each.track for each in others if each.props is not None}
-    people = (each if each.track in owners else replace(each, props=None) for each in keyframe.detections)
+    """Nobody has a prop for just an instant, however many keyframes that has."""
+
+    def lasts(track: int) -> bool:
+        def has_prop(other: Keyframe) -> bool:
+            return any(each.track == track and each.props is not None for each in other.detections)
+
+        times = [each.time for way in (-1, 1) for each in takewhile(has_prop, near[near.index(keyframe) :: way])]
+        return max(times) - min(times) > INSTANT
+
+    people = (x if x.props is None or lasts(x.track) else replace(x, props=None) for x in keyframe.detections)
     return replace(keyframe, detections=tuple(people))
 
 
