@@ -12,6 +12,8 @@ _CORNERS = 12, 120  # least and most
 _SPREAD = 0.15  # least share of the frame that they span; a small group may be a caption or a thing that moves
 _WINDOW = 13  # cells around a corner that are matched
 _MISMATCH = 12.0  # mean difference of a window in grey levels
+_SLOPE, _EDGES = 2.0, 100  # of an edge, in grey levels per cell, and the least number of such cells along each axis
+_SHIFT, _STAYING = 0.7, 0.9  # cells within which an edge is in its place, and the share of such edges at rest
 
 
 class View:
@@ -29,12 +31,28 @@ class View:
         corners = cv2.goodFeaturesToTrack(half, _CORNERS[1], 0.002, min(half.shape) / 14, mask=clear)
         return 2 * np.array([] if corners is None else corners, np.float32).reshape(-1, 1, 2)
 
+    @cached_property
+    def _details(self) -> Float32Array:
+        """The picture without its noise, and without soft shadows."""
+        return np.asarray(cv2.boxFilter(self._grey, cv2.CV_32F, (3, 3)) - cv2.boxFilter(self._grey, cv2.CV_32F, (9, 9)))
+
+    def _is_in_place(self, later: View) -> bool:
+        """Whether the edges that two views share have not moved, along either axis."""
+        changes, is_clear = cv2.absdiff(self._details, later._details), (self._clear & later._clear).view(bool)
+        for slopes in (abs(cv2.Sobel(self._details, -1, dx, 1 - dx, scale=1 / 8)) for dx in (1, 0)):
+            is_edge = is_clear & (slopes > _SLOPE)
+            if is_edge.sum() < _EDGES or (changes[is_edge] < _SHIFT * slopes[is_edge]).mean() < _STAYING:
+                return False
+        return True
+
     def map_from(self, later: View, guess: Float32Array, tolerance: float = 1.0) -> Float32Array | None:
         """The affine map (3, 3) from the cells of another view to those of this one; None if few corners agree.
 
         guess: the same, to within about ten cells. tolerance: in cells, for parallax.
         Corners are followed as by Lucas and Kanade (1981).
         """
+        if self._is_in_place(later):  # plain walls have few corners, and flow follows the shadows on them
+            return np.eye(3, dtype=np.float32)
         if len(starts := self._corners) < _CORNERS[0]:
             return None
         ends = cv2.transform(starts, cv2.invertAffineTransform(guess[:2]))
