@@ -1,6 +1,7 @@
-"""A head that leaves the frame for a moment does not stick to its edge.
+"""A head that leaves the frame does not stick to its edge.
 
-The pose network squeezes it into the picture, and gaps are bridged within the picture. But flow follows it out.
+The pose network squeezes it into the picture, and gaps are bridged within the picture. But the silhouette shows how much
+of it is left, and flow follows it out.
 This is the last stage, so that no cover depends on it: flow may just as well follow a hand that waves.
 """
 
@@ -13,6 +14,7 @@ import numpy as np
 
 from .._core.types import Float32Array
 from ..scene.context import with_context
+from ..scene.keypoints import AHEAD, Head, unit
 from ..scene.scene import Detection, Keyframe
 from .following import shift_of_head
 from .people import is_cut_off
@@ -22,6 +24,10 @@ _SECONDS = 1.5  # for which a head is followed
 _VIEWS = 2  # that are tried on each side; the nearest may be a neck at the edge that DINOv2 took for a head
 _DRIFT = 3.0  # radii by which the paths from before and after may miss each other
 _ASTRAY = 0.5  # radii from that place, beyond which a head is moved there
+_CUT = 1.2  # radii from a side of the frame within which that may cut a head
+_BACK = 0.9  # least distance from the centre of a head to its outline, in its radii
+_SINKING = 0.4  # radii by which it may sink meanwhile; networks put it on the shoulder that is still in view
+_MEMORY = 0.4, 1.2  # seconds since it was whole, between which its turn is forgotten
 
 
 class _Step(NamedTuple):
@@ -38,7 +44,8 @@ def with_exits(keyframes: Iterable[Keyframe], originals: Iterable[Keyframe]) -> 
     originals: the same keyframes before smoothing.
     """
     for now, near in with_context(map(_step, keyframes, originals, strict=False), _SECONDS):
-        yield replace(now.keyframe, detections=tuple(_with_exit(each, now, near) for each in now.keyframe.detections))
+        people = (_with_cut_head(_with_exit(each, now, near), now, near) for each in now.keyframe.detections)
+        yield replace(now.keyframe, detections=tuple(people))
 
 
 def _step(keyframe: Keyframe, original: Keyframe) -> _Step:
@@ -60,6 +67,34 @@ def _with_exit(person: Detection, now: _Step, near: Sequence[_Step]) -> Detectio
                 break
             return replace(with_former_head(person, head, grid), head=np.r_[place, head[2:]])
     return person
+
+
+def _with_cut_head(person: Detection, now: _Step, near: Sequence[_Step]) -> Detection:
+    """A head that a side of the frame cuts is no farther in than its silhouette, and turned as when it was whole."""
+    grid = now.keyframe.grid
+    if person.head is None or has_face(person) or not _is_cut(person.head, grid[1]):
+        return person
+    head, cuts = person.head.copy(), [each.time for each in near if each.keyframe.flows is None]
+    shot = (each for each in near if not any((each.time < cut) != (now.time < cut) for cut in cuts))
+    own = ((each, x.head) for each in shot for x in each.keyframe.detections if x.track == person.track)
+    views = [(abs(each.time - now.time), x) for each, x in own if x is not None and not _is_cut(x, grid[1])]
+    seconds, last = min(views, key=lambda each: each[0], default=(np.inf, head))
+    x, y, radius = head[:3].tolist()
+    if (weight := np.interp(seconds, _MEMORY, (1, 0))) and min(Head(*each).eyes for each in (head, last)) >= 0:
+        head[AHEAD] = unit(head[AHEAD] + weight * (last[AHEAD] - head[AHEAD]))
+    if person.track not in now.confirmed:
+        y -= weight * np.clip(y - last[1] - _SINKING * radius, 0, radius)
+    inwards = 1 if x < grid[1] / 2 else -1
+    rows = person.silhouette_in((0, round(y - radius / 2), grid[1], round(y + radius / 2) + 1))[:, ::inwards]
+    width = np.median((rows[:, : int(3 * radius) + 1] * np.arange(1, min(grid[1], int(3 * radius) + 1) + 1)).max(1))
+    place = (inwards < 0) * grid[1] + inwards * (width - _BACK * radius)
+    if inwards * place < inwards * x and 0 < y < grid[0]:
+        person, head[:2] = with_former_head(person, person.head, grid), (place, y)
+    return replace(person, head=head)
+
+
+def _is_cut(head: Float32Array, width: int) -> bool:
+    return bool(min(head[0], width - head[0]) < _CUT * head[2])
 
 
 def _places(track: int, now: _Step, near: Sequence[_Step], side: int) -> Iterator[tuple[float, Float32Array]]:

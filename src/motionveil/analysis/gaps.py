@@ -22,12 +22,14 @@ from ..scene.scene import (
     united,
     whole,
 )
+from .people import is_cut_off
 from .refinement import Summary, centre_of, gap_at
 from .slivers import without_slivers
 from .tuning import INDISTINCT, INSTANT, Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
 _DISTANT = 0.25  # length, relative to the short side, up to which a passing car can hide somebody at once
+_LEAVING = 0.6  # share of their best box below which somebody at the edge of the frame may be on their way out
 _RESTING = 0.5  # speed up to which somebody may be at rest, in their lengths per second
 
 
@@ -135,7 +137,9 @@ def _followed(
     if summary is None or intersection(place.box, whole(keyframe.grid)) is None:
         return None
     is_distant = max(place.cells.shape) < _DISTANT * min(keyframe.grid)
-    is_single = len(later.times) == 1 and not later.is_fading and not is_distant
+    # In a single frame, a car can hide somebody distant, and the rest of somebody can leave the picture.
+    is_elusive = is_distant or _is_leaving(last.seen, summary, keyframe.grid, _LEAVING)
+    is_single = len(later.times) == 1 and not later.is_fading and not is_elusive
     if is_single and _stirred_in(last.place, later)[place.cells > 0].mean() > tuning.abrupt_share:
         return None  # nothing is carried between unrelated frames
     time = keyframe.time if later.is_fading and gap is None else last.time
@@ -155,7 +159,7 @@ def _followed(
         centres = np.transpose([centre_of(each.box) for each in gap])
         ways.append([np.interp(keyframe.time, [each.time for each in gap], axis) for axis in centres])
     is_recent = abs(keyframe.time - time) <= min(tuning.hold, INSTANT)
-    if is_recent and is_distant and presence == _Presence.UNKNOWN:  # it may follow what passes in front of them
+    if is_recent and is_elusive and presence == _Presence.UNKNOWN:  # it may follow the car, or stop at the edge
         step = last.velocity * (keyframe.time - time)
         ways.append([*centre_of(last.seen.box) + np.array([step.real, step.imag])])
     for way in ways:
@@ -166,8 +170,7 @@ def _followed(
 def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tuning) -> _Presence:
     """What the unchanged cells of somebody who is missing say."""
     seen, place = person.seen, person.place
-    is_at_edge = seen.left == 0 or seen.top == 0 or np.equal(seen.box[2:], keyframe.grid[::-1]).any()
-    has_left = is_at_edge and area(seen.box) < tuning.sliver * area(summary.best.box)
+    has_left = _is_leaving(seen, summary, keyframe.grid, tuning.sliver)
     # The fringe is mostly background, which stays when they go. It changes when something passes in front of them.
     around, returns = person.unchanged[place.cells > 0].mean(), summary.start < keyframe.time < summary.end
     own = [person.unchanged[each].mean() for each in (place.silhouette, has_values(place.cells, HEAD)) if each.any()]
@@ -181,6 +184,11 @@ def _presence(person: _Missing, keyframe: Keyframe, summary: Summary, tuning: Tu
     is_evident &= not person.was_relit
     is_evident |= min(own, default=0) >= tuning.unchanged_share and _comes_back(summary, keyframe.time, tuning)
     return _Presence.EVIDENT if is_evident else _Presence.LIKELY
+
+
+def _is_leaving(person: Detection, summary: Summary, grid: tuple[int, int], share: float) -> bool:
+    """Whether the frame cuts somebody down to less than this share of their best box."""
+    return is_cut_off(person, grid) and area(person.box) < share * area(summary.best.box)
 
 
 def _comes_back(summary: Summary, time: float, tuning: Tuning) -> bool:

@@ -34,6 +34,7 @@ class _Frame(NamedTuple):
         hidden: 255 under the cover.
         drawn: The picture before the dissolve.
         rest: The share of a dissolve that is still to come.
+        speeds: See `_speeds`.
     """
 
     time: float
@@ -42,6 +43,7 @@ class _Frame(NamedTuple):
     hidden: UInt8Array
     drawn: UInt8Array
     rest: Float32Array
+    speeds: Float32Array
 
 
 class Dissolve:
@@ -56,7 +58,7 @@ class Dissolve:
         """Mix the last picture into this one (H, W, 3) where it has jumped. For the other arguments, see `Focus`."""
         shape = tuple(max(1, round(each * min(1, _SIDE / min(hidden.shape)))) for each in hidden.shape)
         covered, drawn = (imaging.resize_image(each, shape).copy() for each in (hidden * np.uint8(255), picture))
-        now, last = _Frame(time, people, picture, covered, drawn, np.zeros(shape, np.float32)), self._last
+        now, last = _Frame(time, people, picture, covered, drawn, *np.zeros((2, *shape), np.float32)), self._last
         if last is not None and flow is not None and 0 < time - last.time < _SECONDS and hidden.any():
             now = _mixed(now, last, on_grid(flow, shape))
         self._last = now._replace(shown=picture.copy())
@@ -70,7 +72,7 @@ def _mixed(now: _Frame, last: _Frame, flow: Float32Array) -> _Frame:
         return now
     # What was visible a frame ago may be somebody who was missed.
     is_free = ~imaging.dilate(cv2.min(now.hidden, warped(last.hidden, flow)) < 255, 1.5)
-    speeds, size = _speeds(now, last, flow), now.shown.shape
+    now, size = now._replace(speeds=(speeds := _speeds(now, last, flow))), now.shown.shape
     before = np.maximum(warped(last.rest, flow), _jumps(now, last, changed & is_free, speeds))
     rest = (before - np.float32((now.time - last.time) / _SECONDS) - speeds / (_STRIDE * min(speeds.shape))).clip(0)
     if not (rest := rest * (is_free := is_free & ~_details(now, last))).any():
@@ -127,7 +129,10 @@ def _pairs(people: Sequence[Silhouette], earlier: Sequence[Silhouette]) -> Itera
 
 def _speeds(now: _Frame, last: _Frame, flow: Float32Array) -> Float32Array:
     """(h, w), the fastest motion of flow, figures and landmarks. Flow alone misses what is small or fast."""
-    speeds = cv2.magnitude(*cv2.split(flow))
+    speeds, present = np.zeros(flow.shape[:2], np.float32), {each.number for each in now.people}
+    for person in (each for each in last.people if each.number not in present and _is_at_edge(each)):
+        box, width = _place(person, speeds.shape)  # whoever was leaving has gone on, and does not fade on the spot
+        speeds[_around(box, round(width))] = last.speeds[_around(box, 0)].max(initial=0)
     for person, before in _pairs(now.people, last.people):
         (box, width), (earlier, _) = _place(person, speeds.shape), _place(before, speeds.shape)
         # Opposite sides of a box move together, unless it only grows or shrinks.
@@ -143,7 +148,11 @@ def _speeds(now: _Frame, last: _Frame, flow: Float32Array) -> Float32Array:
         for place, step in (each for each in steps if each[1] >= 1):
             near = speeds[_around(place, round(width))]
             np.maximum(near, np.float32(step), out=near)
-    return np.asarray(speeds, np.float32)
+    return np.asarray(cv2.max(speeds, cv2.magnitude(*cv2.split(flow))), np.float32)
+
+
+def _is_at_edge(person: Silhouette) -> bool:
+    return bool(min(*person.box[:2], *np.subtract(person.grid[::-1], person.box[2:])) <= 0)
 
 
 def _details(now: _Frame, last: _Frame) -> Mask:
