@@ -82,10 +82,13 @@ def may_lose_head(person: Detection, grid: tuple[int, int]) -> bool:
     return person.head is None or (not has_face(person) and share_under(Head(*person.head), person, grid=grid) > 0.9)
 
 
-def may_have_body(head: Head, person: Detection, grid: tuple[int, int]) -> bool:
-    """Whether there is more of somebody than a head, or the rest is below the frame. If not, that head would float."""
+def may_have_body(head: Head, person: Detection, grid: tuple[int, int], least: float = 1.0) -> bool:
+    """Whether there is more of somebody than a head, or the rest is below the frame. If not, that head would float.
+
+    least: the area of that rest, in squares of the head's radius.
+    """
     rest = person.silhouette & ~has_values(person.cells, HEAD)
-    return bool(rest.sum() >= head.radius**2 or head.y + _NECK * head.radius > grid[0])
+    return bool(rest.sum() >= least * head.radius**2 or head.y + _NECK * head.radius > grid[0])
 
 
 def without_joints(person: Detection) -> Detection:

@@ -38,7 +38,15 @@ from .following import followed
 from .hand_tracks import with_tracked_hands
 from .limbs import with_arms_in_place, with_checked_limbs, with_limbs_in_group
 from .persistence import bridged, persistent, unblinking, with_lasting_limbs
-from .plausibility import has_face, plausible, share_under, with_fitting_joints, with_heads_apart
+from .plausibility import (
+    has_face,
+    may_have_body,
+    plausible,
+    share_under,
+    with_fitting_joints,
+    with_former_head,
+    with_heads_apart,
+)
 from .poles import with_poles
 from .props import with_props
 from .recovery import with_recovered_limbs
@@ -60,6 +68,7 @@ _JUMPS = 0.12, 0.3  # mean share of a silhouette that flow does not explain, fro
 _VAGUE_SECONDS = 1.05  # before and after, over which that mean is taken
 _LOST_SECONDS = 1.25  # before and after, within which a piece must have been part of somebody
 _SURE = 0.55, 0.72  # scores between which jumps become less likely to be errors, and more likely to be fast limbs
+_BUST = 2.0  # area of the least body on which an uncertain head does not float, in squares of its radius
 _BARE = 0.8  # vagueness of a steady shape without any landmarks, below those scores
 Sample = tuple[float, Float32Array]  # seconds from now, and the values then
 
@@ -101,6 +110,7 @@ def _stages(keyframes: Iterable[Keyframe], tuning: Tuning, *, is_live: bool) -> 
     keyframes = with_lasting_limbs(map(without_stray_hands, voted(keyframes)), tuning)
     keyframes = map(with_arms_in_place, map(with_wrapped_arms, keyframes), unsmoothed, strict=False)
     keyframes = starmap(without_spikes, with_context(keyframes, SPIKE_SECONDS))
+    keyframes = starmap(_without_floating_heads, with_context(keyframes, _VAGUE_SECONDS))
     windows = with_context(_with_jumps(keyframes), _VAGUE_SECONDS)
     keyframes = (_with_faces(_with_vagueness(_with_steady_limbs(each, near), near), near) for each, near in windows)
     return with_props(with_exits(with_remains(with_poles(without_enclosed(keyframes))), views), tuning)
@@ -178,6 +188,25 @@ def _still(near: Sequence[Keyframe]) -> Mask:
     changed = reduce(np.logical_or, (each.changed for each in near[1:] or near))
     is_one_shot = all(each.flows is not None for each in near[1:] or near)
     return np.asarray(cv2.blur(changed * np.uint8(255), (7, 7)) < 64 * is_one_shot)
+
+
+def _without_floating_heads(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
+    """An uncertain head that mostly lacks a body is a plain shape. In a crowd, the parts take several people for one."""
+
+    def floats(person: Detection) -> bool:
+        if person.head is None or person.has_joints or person.score >= CERTAIN or has_face(person):
+            return False
+        return not may_have_body(Head(*person.head), person, keyframe.grid, _BUST)
+
+    def checked(person: Detection) -> Detection:
+        if person.head is None or person.has_joints:
+            return person
+        track = [each for _, each in _track_of(person, 0, near) if each.head is not None]
+        if 2 * sum(map(floats, track)) <= len(track):
+            return person
+        return replace(with_former_head(person, person.head, keyframe.grid), head=None)
+
+    return replace(keyframe, detections=tuple(map(checked, keyframe.detections)))
 
 
 def _with_jumps(keyframes: Iterable[Keyframe]) -> Iterator[Keyframe]:
