@@ -1,4 +1,4 @@
-"""A head that leaves the frame for a moment does not stick to its edge."""
+"""A head that leaves the frame does not stick to its edge."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -14,11 +14,13 @@ from motionveil.analysis.exits import with_exits
 from motionveil.analysis.smoothing import smoothed
 from motionveil.analysis.tuning import Tuning
 from motionveil.scene.frames import Subject
-from motionveil.scene.scene import Detection, Keyframe
+from motionveil.scene.keypoints import Head
+from motionveil.scene.scene import HEAD, Detection, Keyframe, cropped
 
 from .test_following import swaying
 from .test_persistence import walker
 from .test_plausibility import standing
+from .test_smoothing import TORSO, keyframes_of
 
 PLACES = [*[0] * 6, -30, -60, -80, -90, -90, -80, -60, -30, *[0] * 6]  # the head is at 70 more
 OUT = range(8, 12)
@@ -75,6 +77,52 @@ def test_between_keyframes_each_path_from_a_head_or_a_former_one_is_covered() ->
     views = [replace(at(place), former_head=at(former).head) for place, former in ((0, 10), (100, 40))]
     copies = Subject(views, (0.5, 0.5)).with_former_head()
     assert sorted(np.array(each.head())[0] - 70 for each in copies) == pytest.approx([20, 25, 55])
+
+
+def bust(x: int, top: int, head: Head) -> Detection:
+    """What the frame shows of a head of 36 by 44 cells on a wide trunk, and the head that networks find in that."""
+    cells = np.zeros((400, 400), np.uint8)
+    cells[top : top + 44, 82 + x : 118 + x], cells[top + 44 :, 60 + x : 140 + x] = HEAD[0], TORSO
+    person = cropped(cells[:200, 100:300], (0, 0, 200, 200), 0.9)
+    assert person
+    return replace(person, track=1, number=1, head=np.array(head, np.float32))
+
+
+@pytest.mark.parametrize("side", [-1, 1])
+@pytest.mark.parametrize(("eyes", "x", "ahead"), [(1, 110, 1), (0.5, 95, 0)], ids=["unseen", "confirmed"])
+def test_a_head_that_walks_out_goes_with_its_silhouette_and_keeps_its_turn(
+    side: int, eyes: float, x: float, ahead: float
+) -> None:
+    before = bust(100 + 60 * side, 60, Head(100 + 60 * side, 82, 20, 0, 1, side, 0, 0))
+    squeezed = bust(100 + 110 * side, 60, Head(100 + 95 * side, 82, 20, 0, 1, 0, 0, -1, eyes))
+    person = exited(keyframes_of([before, squeezed]), 1)
+    assert np.array(person.head)[[0, 1, 5]] == pytest.approx([100 + side * x, 82, side * ahead], abs=0.1)
+    assert person.within(squeezed.box)[squeezed.cells > 0].all()
+
+
+def test_the_turn_of_a_head_is_not_taken_from_another_shot() -> None:
+    people = [bust(160, 60, Head(160, 82, 20, 0, 1, 1, 0, 0)), bust(190, 60, Head(190, 82, 20, 0, 1, 0, 0, -1))]
+    keyframes = [replace(each, flows=None) for each in keyframes_of(people)]
+    assert np.array_equal(np.array(exited(keyframes, 1).head), np.array(people[1].head))
+
+
+@pytest.mark.parametrize(("later", "radius"), [(100, 15), (154, 11)], ids=["rises", "stays"])
+def test_a_head_that_rises_into_the_frame_is_as_large_as_its_parts(later: int, radius: float) -> None:
+    people = [bust(100, top, Head(100, top + 14, 11, 0, 1, 0, 0, 1)) for top in (154, later)]
+    assert np.array(exited(keyframes_of(people), 0).head)[1:3] == pytest.approx([157 + radius, radius])
+
+
+@pytest.mark.parametrize(
+    ("rows", "score", "eyes", "has_head"),
+    [(46, 0.5, 1, False), (80, 0.5, 1, True), (46, 0.8, 1, True), (46, 0.5, 0.5, True)],
+)
+def test_an_uncertain_head_without_a_body_is_a_plain_shape(
+    rows: int, score: float, eyes: float, has_head: bool
+) -> None:
+    whole = bust(100, 20, Head(100, 42, 20, 0, 1, 0, 0, -1, eyes))
+    keyframes = [*smoothed(keyframes_of([replace(whole, cells=whole.cells[:rows], score=score)] * 12), Tuning())]
+    assert {each.detections[0].head is not None for each in keyframes} == {has_head}
+    assert keyframes[5].detections[0].within((78, 40, 122, 44)).all() != has_head
 
 
 @pytest.mark.data

@@ -16,7 +16,7 @@ from motionveil.scene.frames import Subject
 from motionveil.scene.scene import FRINGE, HEAD, Box, Detection, Keyframe, slices, whole
 
 from .test_persistence import walker
-from .test_smoothing import TORSO
+from .test_smoothing import TORSO, keyframes_of
 
 GRID, NOWHERE = (200, 200), (0, 0, 0, 0)
 
@@ -111,3 +111,18 @@ def test_a_distant_walker_stays_covered_when_a_car_drags_the_flow_away() -> None
 def test_somebody_who_fidgets_in_a_pause_keeps_their_figure(changed: Box, stays: bool) -> None:
     seen = replace(somebody(), head=np.array([60, 56, 7, 0, 1, 0, 0, -1, 1, 0], np.float32))
     assert has_figure(refined([*[seen] * 4, *[None] * 9, *[seen] * 4], changed)[8]) == stays
+
+
+@pytest.mark.parametrize("backwards", [False, True])
+def test_a_head_is_covered_in_the_frame_in_which_it_crosses_the_edge(backwards: bool) -> None:
+    """At ten frames a second, all of its place changes at once, and flow misses it."""
+    body, summaries = np.full((120, 60), TORSO, np.uint8), dict[int, Summary]()
+    people = [Detection(40 + n * 10, top, body[: 200 - top], 0.9, track=1) for n, top in enumerate((80, 110, 140))]
+    found = [*((each,) for each in people), ()][:: -1 if backwards else 1]
+    keyframes = [
+        replace(each, detections=own, changed=np.ones(GRID, bool))
+        for each, own in zip(keyframes_of([*people, people[0]]), found, strict=True)
+    ]
+    order = [*summarise(keyframes, summaries, Tuning())][:: -1 if backwards else 1]
+    *_, last = carried(order, summaries, Tuning(), backwards=backwards)
+    assert cells_of(last.detections, GRID, range(1, FRINGE + 1))[170:, 70:123].all()

@@ -14,6 +14,7 @@ from motionveil._core.types import BODY_PARTS
 from motionveil.analysis.analyser import refine
 from motionveil.analysis.landmarks import with_colours
 from motionveil.analysis.propagation import Propagation
+from motionveil.analysis.refinement import Summary, summarise
 from motionveil.analysis.tuning import Tuning
 from motionveil.networks.dinov2 import PersonMaps
 from motionveil.networks.sam2 import MaskTracker, Prediction
@@ -199,3 +200,14 @@ def test_fingers_vouch_only_for_a_shape_with_a_trunk(part: str, count: int) -> N
     shape = replace(person(50, width=20), head=None, keypoints=keypoints)
     shape.cells[12:] = 1 + BODY_PARTS.index(part)
     assert len(followed([clear((shape, RED)), ([], [(shape, RED)])])) == count
+
+
+@pytest.mark.parametrize(("score", "views", "has_figure"), [(0.6, 1, False), (0.6, 2, True), (0.7, 1, True)])
+def test_what_is_followed_from_one_uncertain_view_is_covered_but_not_drawn(
+    score: float, views: int, has_figure: bool
+) -> None:
+    seen, missed = clear((replace(person(50), score=score), RED)), ([], [(person(50), RED)])
+    summaries = dict[int, Summary]()
+    *_, last = summarise(keyframes_of([([], []), *[seen] * views, *[missed] * 9]), summaries, Tuning())
+    assert union(last.detections, GRID)[mask_of(person(50))].all()
+    assert [not each.is_doubtful(Tuning()) for each in summaries.values()] == [has_figure]

@@ -194,3 +194,27 @@ def test_a_plate_is_used_up_to_its_edge_which_leaves_no_dark_line() -> None:
     filled = fill(image * ~hidden[..., None], hidden, plate)
     assert np.ptp(filled[170:190, 117]) > 25
     assert filled.min() >= 155
+
+
+def test_shadows_on_a_plain_wall_do_not_move_the_plate() -> None:
+    wall, hidden, plate = np.full((200, 200, 3), 200, np.uint8), np.zeros((200, 200), bool), CleanPlate()
+    wall[20:24], wall[:, 170:174], wall[90:110, 90:110], hidden[60:140, 60:140] = 90, 90, 0, True
+    for index in range(-15, 10):
+        flow = np.full((40, 40, 2), (0.3 * (index > 0), 0), np.float32)
+        filled = plate(wall, hidden & (index >= 0), flow, None, np.zeros((200, 200), np.uint8))
+    assert np.abs(filled.astype(int) - wall).max() <= 2
+
+
+@pytest.mark.parametrize(("rows", "rest", "stays"), [(100, 15, True), (200, 15, False), (100, 3, False)])
+def test_a_fixed_camera_does_not_pan_with_a_truck(rows: int, rest: int, stays: bool) -> None:
+    """The upper rows move, and a mark below them is covered."""
+    street = cv2.resize(np.random.default_rng(0).integers(0, 255, (25, 50, 3), np.uint8), (400, 200))
+    hidden, plate, nobody = np.zeros((200, 200), bool), CleanPlate(), np.zeros((200, 200), np.uint8)
+    street[120:180, 60:140], street[140:160, 90:110], hidden[130:170, 70:130] = 200, 0, True
+    future = cv2.cvtColor(street[:, :200], cv2.COLOR_RGB2RGBA)
+    for index in range(-rest, 6):
+        frame, flow = street[:, :200].copy(), np.full((40, 40, 2), (index > 0, 0), np.float32)
+        frame[:rows] = street[:rows, 5 * max(index, 0) :][:, :200]
+        flow = None if index == -rest else flow * np.float32(4 if rows < 200 else 1)
+        filled = plate(frame, hidden, flow, future, nobody)
+    assert (filled[142:158, 92:108].max() < 30) == stays

@@ -153,3 +153,8 @@ def test_a_dissolve_may_be_too_small_for_a_tiny_picture() -> None:
     picture[4, 4] = 255
     dissolve(picture, [], hidden, flow, 0.04)
     assert picture[4, 4].all()
+
+
+@pytest.mark.parametrize(("last", "lingers"), [(160, False), (150, True)])
+def test_whoever_leaves_the_frame_does_not_fade_at_its_edge(last: int, lingers: bool) -> None:
+    assert film([*(disc(x=last - step) for step in (16, 8, 0)), None])[-1].any() == lingers

@@ -1,7 +1,7 @@
 """A head that leaves the frame does not stick to its edge.
 
-The pose network squeezes it into the picture, and gaps are bridged within the picture. But the silhouette shows how much
-of it is left, and flow follows it out.
+The pose network squeezes it into the picture, and gaps are bridged within the picture. But the silhouette shows how
+much of it is left, and flow follows it out.
 This is the last stage, so that no cover depends on it: flow may just as well follow a hand that waves.
 """
 
@@ -15,7 +15,7 @@ import numpy as np
 from .._core.types import Float32Array
 from ..scene.context import with_context
 from ..scene.keypoints import AHEAD, Head, unit
-from ..scene.scene import Detection, Keyframe
+from ..scene.scene import HEAD, Detection, Keyframe, has_values
 from .following import shift_of_head
 from .people import is_cut_off
 from .plausibility import has_face, with_former_head
@@ -28,6 +28,9 @@ _CUT = 1.2  # radii from a side of the frame within which that may cut a head
 _BACK = 0.9  # least distance from the centre of a head to its outline, in its radii
 _SINKING = 0.4  # radii by which it may sink meanwhile; networks put it on the shoulder that is still in view
 _MEMORY = 0.4, 1.2  # seconds since it was whole, between which its turn is forgotten
+_ALONE = 0.25, 0.6  # shares of a silhouette between which its head comes to tell the size of the drawn one
+_RISE = 2.0, 3.0  # the same for the radii by which it is higher at another time
+_HAIR, _GROWTH = 1.2, 1.5  # half the width of a head with its hair in radii, and the factor by which it may grow
 
 
 class _Step(NamedTuple):
@@ -45,7 +48,7 @@ def with_exits(keyframes: Iterable[Keyframe], originals: Iterable[Keyframe]) -> 
     """
     for now, near in with_context(map(_step, keyframes, originals, strict=False), _SECONDS):
         people = (_with_cut_head(_with_exit(each, now, near), now, near) for each in now.keyframe.detections)
-        yield replace(now.keyframe, detections=tuple(people))
+        yield replace(now.keyframe, detections=tuple(_with_rising_head(each, now, near) for each in people))
 
 
 def _step(keyframe: Keyframe, original: Keyframe) -> _Step:
@@ -74,10 +77,7 @@ def _with_cut_head(person: Detection, now: _Step, near: Sequence[_Step]) -> Dete
     grid = now.keyframe.grid
     if person.head is None or has_face(person) or not _is_cut(person.head, grid[1]):
         return person
-    head, cuts = person.head.copy(), [each.time for each in near if each.keyframe.flows is None]
-    shot = (each for each in near if not any((each.time < cut) != (now.time < cut) for cut in cuts))
-    own = ((each, x.head) for each in shot for x in each.keyframe.detections if x.track == person.track)
-    views = [(abs(each.time - now.time), x) for each, x in own if x is not None and not _is_cut(x, grid[1])]
+    head, views = person.head.copy(), (each for each in _heads_of(person, now, near) if not _is_cut(each[1], grid[1]))
     seconds, last = min(views, key=lambda each: each[0], default=(np.inf, head))
     x, y, radius = head[:3].tolist()
     if (weight := np.interp(seconds, _MEMORY, (1, 0))) and min(Head(*each).eyes for each in (head, last)) >= 0:
@@ -90,7 +90,30 @@ def _with_cut_head(person: Detection, now: _Step, near: Sequence[_Step]) -> Dete
     place = (inwards < 0) * grid[1] + inwards * (width - _BACK * radius)
     if inwards * place < inwards * x and 0 < y < grid[0]:
         person, head[:2] = with_former_head(person, person.head, grid), (place, y)
-    return replace(person, head=head)
+    return person if np.allclose(head, np.array(person.head), atol=1e-4) else replace(person, head=head)
+
+
+def _with_rising_head(person: Detection, now: _Step, near: Sequence[_Step]) -> Detection:
+    """A head that rises into the frame is as large as its parts. Networks fit a whole bust into these."""
+    grid = now.keyframe.grid
+    if person.head is None or has_face(person) or person.has_joints or person.top <= 0 or person.box[3] < grid[0]:
+        return person
+    is_head, head = has_values(person.cells, HEAD), person.head.copy()
+    rise = max(head[1] - each[1] for _, each in _heads_of(person, now, near)) / head[2]
+    share = is_head.sum() / max(1, person.silhouette.sum())
+    weight = np.interp(rise, _RISE, (0, 1)) * np.interp(share, _ALONE, (0, 1))
+    if not weight or (radius := min(is_head.sum(1).max() / 2 / _HAIR, _GROWTH * head[2])) <= head[2]:
+        return person
+    head[1:3] += weight * (radius - head[2])  # its crown stays
+    return replace(with_former_head(person, person.head, grid), head=head)
+
+
+def _heads_of(person: Detection, now: _Step, near: Sequence[_Step]) -> Iterator[tuple[float, Float32Array]]:
+    """Yield somebody's heads (10,) in the same shot, each with its distance in seconds."""
+    cuts = [each.time for each in near if each.keyframe.flows is None]
+    for time, keyframe, _ in (each for each in near if all((each.time < cut) == (now.time < cut) for cut in cuts)):
+        own = (each.head for each in keyframe.detections if each.track == person.track)
+        yield from ((abs(time - now.time), each) for each in own if each is not None)
 
 
 def _is_cut(head: Float32Array, width: int) -> bool:

@@ -115,7 +115,7 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             continues = before is not None and summary.last_index == before.index
             summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
-            seconds = keyframe.time - before.time if before else tuning.keyframe_seconds
+            seconds = keyframe.time - max(before.time if before else 0, summary.start)
             summary.support += seconds * (1.0 if each.has_joints or has_face(each) else each.score)
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)

@@ -191,7 +191,7 @@ def _still(near: Sequence[Keyframe]) -> Mask:
 
 
 def _without_floating_heads(keyframe: Keyframe, near: Sequence[Keyframe]) -> Keyframe:
-    """An uncertain head that mostly lacks a body is a plain shape. In a crowd, the parts take several people for one."""
+    """An uncertain head that mostly lacks a body is a plain shape. In a crowd, it may be several people."""
 
     def floats(person: Detection) -> bool:
         if person.head is None or person.has_joints or person.score >= CERTAIN or has_face(person):

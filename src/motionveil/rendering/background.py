@@ -38,7 +38,7 @@ _LOOSE = 4.0  # cells of parallax up to which a later view still adds to a plate
 _SHEAR = 1.06  # ratio of the axes of a map from which it fits only the floor, and would tilt the walls
 _SLACK = 0.7  # cells by which a plate may lag behind the camera, so that one at rest is not resampled
 _PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which a measurement is rejected
-_FIXED = 12  # frames in a row in which nothing moves, from which a camera is taken to be fixed
+_FIXED, _PASSING = 12, 50  # frames at rest from which a camera is fixed, and for which a pan is then doubted at most
 _STANDING = 0.4  # share of edges in their place from which a fixed camera stays so; a pan leaves a quarter by chance
 _ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after which a view is no longer in its place
 _RIM = 3  # cells around those silhouettes
@@ -251,9 +251,10 @@ class CleanPlate:
             measured = None
         matrix = guess if measured is None else measured
         shift = largest_shift(matrix, grid)
-        # Flow and corners follow a passing truck, too. The road stays.
-        if shift > _PAN and self._rest >= _FIXED and self._view and self._view.share_in_place(view, 1) > _STANDING:
-            matrix, measured, shift = np.eye(3, dtype=np.float32), None, 0.0
+        # Flow and corners follow a passing truck, while the road stays. So would captions, so this does not last.
+        if shift > _PAN and self._rest >= _FIXED and self._view and self._view.share_in_place(view) > _STANDING:
+            self._view, self._speed, self._rest = view, 0.0, min(self._rest, _FIXED + _PASSING) - 1
+            return plate
         is_resting = shift <= _PAN if self._rest >= _FIXED else measured is not None and not shift
         self._speed, self._rest = shift, (self._rest + 1) * is_resting
         if measured is not None and shift < _SLACK:

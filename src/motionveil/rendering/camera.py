@@ -36,14 +36,14 @@ class View:
         """The picture without its noise, and without soft shadows."""
         return np.asarray(cv2.boxFilter(self._grey, cv2.CV_32F, (3, 3)) - cv2.boxFilter(self._grey, cv2.CV_32F, (9, 9)))
 
-    def share_in_place(self, later: View, default: float) -> float:
-        """The share of the edges in both views that have not moved, along the worse axis. default: if there are few."""
-        changes, is_clear = cv2.absdiff(self._details, later._details), (self._clear & later._clear).view(bool)
+    def share_in_place(self, later: View) -> float:
+        """The share of the edges in both views that have not moved, along the worse axis; 0 if there are few."""
+        changes, is_clear = abs(self._details - later._details), (self._clear & later._clear).view(bool)
         shares = []
         for slopes in (abs(cv2.Sobel(self._details, -1, dx, 1 - dx, scale=1 / 8)) for dx in (1, 0)):
             is_edge = is_clear & (slopes > _SLOPE)
             is_staying = changes[is_edge] < _SHIFT * slopes[is_edge]
-            shares.append(float(is_staying.mean()) if len(is_staying) >= _EDGES else default)
+            shares.append(float(is_staying.mean()) if len(is_staying) >= _EDGES else 0.0)
         return min(shares)
 
     def map_from(self, later: View, guess: Float32Array, tolerance: float = 1.0) -> Float32Array | None:
@@ -53,7 +53,7 @@ class View:
         guess: the same, to within about ten cells. tolerance: in cells, for parallax.
         Corners are followed as by Lucas and Kanade (1981).
         """
-        if self.share_in_place(later, 0) >= _STAYING:  # plain walls have few corners, and flow follows their shadows
+        if self.share_in_place(later) >= _STAYING:  # plain walls have few corners, and flow follows their shadows
             return np.eye(3, dtype=np.float32)
         if len(starts := self._corners) < _CORNERS[0]:
             return None
