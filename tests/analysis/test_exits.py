@@ -97,7 +97,14 @@ def test_a_head_that_walks_out_goes_with_its_silhouette_and_keeps_its_turn(
     squeezed = bust(100 + 110 * side, 60, Head(100 + 95 * side, 82, 20, 0, 1, 0, 0, -1, eyes))
     person = exited(keyframes_of([before, squeezed]), 1)
     assert np.array(person.head)[[0, 1, 5]] == pytest.approx([100 + side * x, 82, side * ahead], abs=0.1)
-    assert person.within(squeezed.box)[squeezed.cells > 0].all()
+    assert person.former_head is (None if eyes < 1 else squeezed.head)
+
+
+@pytest.mark.parametrize(("x", "is_taken"), [(195, True), (178, False)], ids=["with a former head", "wholly in view"])
+def test_a_head_stays_if_it_would_lose_its_cover_or_is_not_cut(x: int, is_taken: bool) -> None:
+    person = bust(210, 60, Head(x, 82, 20, 0, 1, 0, 0, -1))
+    person = replace(person, former_head=standing().head if is_taken else None)
+    assert exited(keyframes_of([person]), 0) is person
 
 
 def test_the_turn_of_a_head_is_not_taken_from_another_shot() -> None:

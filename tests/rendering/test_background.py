@@ -218,3 +218,10 @@ def test_a_fixed_camera_does_not_pan_with_a_truck(rows: int, rest: int, stays: b
         flow = None if index == -rest else flow * np.float32(4 if rows < 200 else 1)
         filled = plate(frame, hidden, flow, future, nobody)
     assert (filled[142:158, 92:108].max() < 30) == stays
+
+
+def test_a_caption_on_a_soft_background_is_not_taken_for_a_camera_at_rest() -> None:
+    frame = np.full((360, 640, 3), 128, np.uint8)
+    cv2.putText(frame, "LIVE 12:30", (30, 50), cv2.FONT_HERSHEY_SIMPLEX, 1, (255, 255, 255), 2)
+    view = View(frame, np.zeros((360, 640), bool))
+    assert view.map_from(view, np.eye(3, dtype=np.float32)) is None

@@ -88,7 +88,8 @@ def _with_cut_head(person: Detection, now: _Step, near: Sequence[_Step]) -> Dete
     rows = person.silhouette_in((0, round(y - radius / 2), grid[1], round(y + radius / 2) + 1))[:, ::inwards]
     width = np.median((rows[:, : int(3 * radius) + 1] * np.arange(1, min(grid[1], int(3 * radius) + 1) + 1)).max(1))
     place = (inwards < 0) * grid[1] + inwards * (width - _BACK * radius)
-    if inwards * place < inwards * x and 0 < y < grid[0]:
+    is_movable = min(x, grid[1] - x) < radius and 0 < y < grid[0] and person.former_head is None  # one is kept covered
+    if is_movable and inwards * place < inwards * x:
         person, head[:2] = with_former_head(person, person.head, grid), (place, y)
     return person if np.allclose(head, np.array(person.head), atol=1e-4) else replace(person, head=head)
 

@@ -42,12 +42,11 @@ from .merging import with_landmarks_in
 from .opinion import Opinion
 from .plausibility import has_face, with_covered, with_former_head, without_joints
 from .tracking import Tracker, similarity, untracked
-from .tuning import CERTAIN, Tuning
+from .tuning import Tuning
 
 _TORSO = 1 + BODY_PARTS.index("torso")
 _MOST = 5  # people who are followed in a keyframe
 _SECONDS = 2.0  # for which a mask is followed without a detection that bears it out
-_UNPROVEN = 0.2  # score of a mask that is followed from one uncertain view: enough for a cover, not for a figure
 _LEAST = 0.05  # length of somebody who can be followed, relative to the short side
 _CONTEXT = 1.5  # side of a look, relative to their length
 _SHARED = 0.65  # IoU from which one look serves for two people
@@ -227,7 +226,7 @@ class Propagation:
         for key, each in found.items():
             last, rim = self._followed[key].person, _rim_of(each.mask)
             # Whoever is missing keeps the cover of their last place, as the mask may be only a part of them.
-            person = seen.get(key) or replace(last.as_fringe(), score=min(last.score, each.quality))
+            person = seen.get(key) or replace(last.as_fringe(), score=min(last.score, each.quality), is_followed=True)
             is_new = _thick(each.mask & (parts == 0), rim if key in seen else 0)
             likely = union(seen.values(), grid) | imaging.dilate(union([person], grid), 0 if key in seen else rim)
             named = np.where(is_new, frame.parts(each.window, likely), parts) if is_new.any() else parts
@@ -259,13 +258,11 @@ class Propagation:
         if is_close_up(person, frame.finder.grid) and not shows_legs(person):  # these are detected in pieces
             self._followed.pop(key, None)
             return
-        is_known = key in seen and person.score >= self._tuning.convincing and _is_person(person)
         if last is None or key not in found:
             lost = (each.person for other, each in self._followed.items() if other not in seen)
             is_host = any(shared_cells(each, place) > self._tuning.sliver * each.silhouette.sum() for each in lost)
+            is_known = person.score >= self._tuning.convincing and _is_person(person)
             if is_known and not is_host and length >= _LEAST * min(mask.shape):
-                # SAM 2 follows anything, such as a dog in which the face network once saw a face.
-                place = place if last or person.score >= CERTAIN else replace(place, score=_UNPROVEN)
                 memory = frame.memory(mask, frame.window(place, length))
                 self._followed[key] = _Followed(place, memory, memory, time, *size)
             return
@@ -275,8 +272,7 @@ class Propagation:
             memory = frame.memory(seen[key].silhouette_in(box), found[key].window)
             self._followed[key] = _Followed(place, memory, memory, time, *size)
         else:
-            score = person.score if is_known and last.person.score == _UNPROVEN else last.person.score
-            place = replace(place, score=score, colours=last.person.colours)
+            place = replace(place, score=last.person.score, colours=last.person.colours)
             memory = frame.memory(found[key].mask & mask, found[key].window)
             self._followed[key] = last._replace(person=place, recent=memory, time=time if is_agreed else last.time)
 

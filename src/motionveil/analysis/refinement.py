@@ -48,6 +48,7 @@ class Summary:
     quality: float = 0.0  # of the best sighting
     score: float = 0.0  # the highest
     support: float = 0.0  # the seconds for which it is seen, weighted by its score unless it has joints or a face
+    finds: int = 0  # the keyframes in which more than its mask was followed
     histogram: Float32Array | None = None  # the sum of those of its detections
     first_colours: Float32Array | None = None  # those of its first detection
     last_colours: Float32Array | None = None
@@ -80,8 +81,11 @@ class Summary:
         return self.score >= tuning.convincing
 
     def is_doubtful(self, tuning: Tuning) -> bool:
-        """Whether it only just convinces, or does so now and then. In time, any hedge gets one high score."""
-        is_sporadic = self.score < CERTAIN and self.support < _SUPPORT * (self.end - self.start)
+        """Whether it only just convinces, or does so now and then. In time, any hedge gets one high score.
+
+        And SAM 2 follows anything, such as a dog in which the face network once saw a face.
+        """
+        is_sporadic = self.score < CERTAIN and self.support * (self.finds > 1) < _SUPPORT * (self.end - self.start)
         return is_sporadic or self.score <= tuning.convincing
 
     def is_fragment(self, others: Mapping[int, Summary], tuning: Tuning) -> bool:
@@ -115,8 +119,9 @@ def summarise(keyframes: Iterable[Keyframe], summaries: dict[int, Summary], tuni
             continues = before is not None and summary.last_index == before.index
             summary.runs.append((summary.runs.pop()[0] if continues else sighting, sighting))
             summary.last_index, summary.score = keyframe.index, max(summary.score, each.score)
-            seconds = keyframe.time - max(before.time if before else 0, summary.start)
+            seconds = keyframe.time - before.time if before else tuning.keyframe_seconds
             summary.support += seconds * (1.0 if each.has_joints or has_face(each) else each.score)
+            summary.finds += not each.is_followed or each.keypoints is not None or each.head is not None
             if (quality := each.score**2 * np.count_nonzero(each.cells)) > summary.quality:
                 summary.best, summary.quality = sighting, float(quality)
             summary.handedness += (handedness := _handedness(each))
@@ -176,6 +181,7 @@ def resolve(summaries: Mapping[int, Summary], tuning: Tuning) -> dict[int, Summa
         track.doubted = min(track.doubted, piece.doubted)
         track.belonging += piece.belonging
         track.support += piece.support
+        track.finds += piece.finds
         track.has_landmarks |= piece.has_landmarks
         track.score, track.histogram = max(track.score, piece.score), track.histogram + piece.histogram
         track.quality, track.best = max((track.quality, track.best), (piece.quality, piece.best))

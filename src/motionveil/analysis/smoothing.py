@@ -199,7 +199,7 @@ def _without_floating_heads(keyframe: Keyframe, near: Sequence[Keyframe]) -> Key
         return not may_have_body(Head(*person.head), person, keyframe.grid, _BUST)
 
     def checked(person: Detection) -> Detection:
-        if person.head is None or person.has_joints:
+        if person.head is None or person.has_joints or has_face(person) or person.former_head is not None:
             return person
         track = [each for _, each in _track_of(person, 0, near) if each.head is not None]
         if 2 * sum(map(floats, track)) <= len(track):

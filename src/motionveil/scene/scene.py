@@ -56,6 +56,7 @@ class Detection:
         vagueness: From 0 if its outline is steady or borne out by landmarks, to 1 if it keeps jumping.
         is_hand: Whether its track shows a lone hand. Then all of it counts as one, besides the parts that it has.
         is_glimpse: Whether it is too brief or uncertain for a figure. Its parts are covered like those of anybody.
+        is_followed: Whether the detectors missed it, and only its mask was followed into this keyframe.
         doubted: Like `keypoints`, with the limbs and fingers that were rejected. They are covered, but not drawn.
         turn: (3,) float32, which way DINOv2 sees the head facing; the shorter, the less certain. See `Head`.
         discarded: (n, 64, 4) float32, further keypoints that were given up. Their limbs lie in the fringe, which has no
@@ -86,6 +87,7 @@ class Detection:
     former_head: Float32Array | None = field(default=None, repr=False)
     poles: Float32Array | None = field(default=None, repr=False)
     props: Float32Array | None = field(default=None, repr=False)
+    is_followed: bool = False
 
     @property
     def box(self) -> Box:

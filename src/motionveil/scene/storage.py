@@ -63,7 +63,7 @@ _ARRAYS = {"colours": (1024,), "keypoints": (len(KEYPOINTS), 4), "head": (len(He
 _ARRAYS |= {"doubted": _ARRAYS["keypoints"], "turn": (3,), "discarded": (-1, len(KEYPOINTS), 4), "poles": (-1, 4, 2)}
 _ARRAYS |= {"props": (2, 5)}
 _ARRAYS |= {"former_head": _ARRAYS["head"]}
-_FLAGS = "is_assumed", "is_recognised", "is_hand", "is_glimpse"
+_FLAGS = "is_assumed", "is_recognised", "is_hand", "is_glimpse", "is_followed"
 _PLAIN = "left", "top", "score", "label", "track", "number", "vagueness", *_FLAGS
 
 
