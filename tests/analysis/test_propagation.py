@@ -206,7 +206,8 @@ def test_fingers_vouch_only_for_a_shape_with_a_trunk(part: str, count: int) -> N
 def test_what_is_followed_from_one_uncertain_view_is_covered_but_not_drawn(
     score: float, views: int, has_figure: bool
 ) -> None:
-    seen, missed = clear((replace(person(50), score=score), RED)), ([], [(person(50), RED)])
+    seen = clear((replace(person(50), score=score), RED))
+    missed: View = [], [(person(50), RED)]
     summaries = dict[int, Summary]()
     *_, last = summarise(keyframes_of([([], []), *[seen] * views, *[missed] * 9]), summaries, Tuning())
     assert union(last.detections, GRID)[mask_of(person(50))].all()

@@ -205,21 +205,6 @@ def test_shadows_on_a_plain_wall_do_not_move_the_plate() -> None:
     assert np.abs(filled.astype(int) - wall).max() <= 2
 
 
-@pytest.mark.parametrize(("rows", "rest", "stays"), [(100, 15, True), (200, 15, False), (100, 3, False)])
-def test_a_fixed_camera_does_not_pan_with_a_truck(rows: int, rest: int, stays: bool) -> None:
-    """The upper rows move, and a mark below them is covered."""
-    street = cv2.resize(np.random.default_rng(0).integers(0, 255, (25, 50, 3), np.uint8), (400, 200))
-    hidden, plate, nobody = np.zeros((200, 200), bool), CleanPlate(), np.zeros((200, 200), np.uint8)
-    street[120:180, 60:140], street[140:160, 90:110], hidden[130:170, 70:130] = 200, 0, True
-    future = cv2.cvtColor(street[:, :200], cv2.COLOR_RGB2RGBA)
-    for index in range(-rest, 6):
-        frame, flow = street[:, :200].copy(), np.full((40, 40, 2), (index > 0, 0), np.float32)
-        frame[:rows] = street[:rows, 5 * max(index, 0) :][:, :200]
-        flow = None if index == -rest else flow * np.float32(4 if rows < 200 else 1)
-        filled = plate(frame, hidden, flow, future, nobody)
-    assert (filled[142:158, 92:108].max() < 30) == stays
-
-
 def test_a_caption_on_a_soft_background_is_not_taken_for_a_camera_at_rest() -> None:
     frame = np.full((360, 640, 3), 128, np.uint8)
     cv2.putText(frame, "LIVE 12:30", (30, 50), cv2.FONT_HERSHEY_SIMPLEX, 1, (255, 255, 255), 2)

@@ -101,7 +101,7 @@ def _with_rising_head(person: Detection, now: _Step, near: Sequence[_Step]) -> D
         return person
     is_head, head = has_values(person.cells, HEAD), person.head.copy()
     rise = max(head[1] - each[1] for _, each in _heads_of(person, now, near)) / head[2]
-    share = is_head.sum() / max(1, person.silhouette.sum())
+    share = int(is_head.sum()) / max(1, int(person.silhouette.sum()))
     weight = np.interp(rise, _RISE, (0, 1)) * np.interp(share, _ALONE, (0, 1))
     if not weight or (radius := min(is_head.sum(1).max() / 2 / _HAIR, _GROWTH * head[2])) <= head[2]:
         return person

@@ -38,8 +38,6 @@ _LOOSE = 4.0  # cells of parallax up to which a later view still adds to a plate
 _SHEAR = 1.06  # ratio of the axes of a map from which it fits only the floor, and would tilt the walls
 _SLACK = 0.7  # cells by which a plate may lag behind the camera, so that one at rest is not resampled
 _PAN, _HALT = 2.0, 0.4  # cells per frame of a pan, and the share of them below which a measurement is rejected
-_FIXED, _PASSING = 12, 50  # frames at rest from which a camera is fixed, and for which a pan is then doubted at most
-_STANDING = 0.4  # share of edges in their place from which a fixed camera stays so; a pan leaves a quarter by chance
 _ADRIFT = 0.1  # motion that was only guessed, relative to the short side, after which a view is no longer in its place
 _RIM = 3  # cells around those silhouettes
 _BLEED = 4  # stored pixels that a hidden colour reaches, as chroma is coarse, and narrow frames are stretched
@@ -185,7 +183,6 @@ class CleanPlate:
         self._free = np.zeros((1, 1), np.uint8)  # by cell, in frames
         self._drift = np.zeros((1, 1), np.float32)  # by cell, the guessed motion since it was last seen, in cells
         self._speed = 0.0  # of the camera in the last frame, in cells
-        self._rest = 0  # see `_FIXED`; only a pan takes that back
 
     def within(
         self,
@@ -220,8 +217,7 @@ class CleanPlate:
             plate = np.zeros((*size, 4), np.uint8) if future is None else future.copy()
             self._view, self._last, self._free = View(image, hidden), None, np.zeros(hidden.shape, np.uint8)
             self._leads = np.full([max(1, each // _SQUARE) for each in size], _TRUSTED, np.float32)
-            self._mosaic, self._drift = Mosaic(size), np.zeros(hidden.shape, np.float32)
-            self._speed, self._rest = 0.0, 0
+            self._mosaic, self._drift, self._speed = Mosaic(size), np.zeros(hidden.shape, np.float32), 0.0
         else:
             motion = _camera_flow(flow, hidden)
             plate = self._moved(plate, View(image, hidden), _matrix(motion, hidden.shape))
@@ -250,13 +246,7 @@ class CleanPlate:
         if measured is not None and pan > _PAN and largest_shift(measured, grid) < _HALT * pan:
             measured = None
         matrix = guess if measured is None else measured
-        shift = largest_shift(matrix, grid)
-        # Flow and corners follow a passing truck, while the road stays. So would captions, so this does not last.
-        if shift > _PAN and self._rest >= _FIXED and self._view and self._view.share_in_place(view) > _STANDING:
-            self._view, self._speed, self._rest = view, 0.0, min(self._rest, _FIXED + _PASSING) - 1
-            return plate
-        is_resting = shift <= _PAN if self._rest >= _FIXED else measured is not None and not shift
-        self._speed, self._rest = shift, (self._rest + 1) * is_resting
+        shift = self._speed = largest_shift(matrix, grid)
         if measured is not None and shift < _SLACK:
             return plate
         self._view = view

@@ -13,7 +13,7 @@ _SPREAD = 0.15  # least share of the frame that they span; a small group may be 
 _WINDOW = 13  # cells around a corner that are matched
 _MISMATCH = 12.0  # mean difference of a window in grey levels
 _SLOPE, _EDGES = 2.0, 100  # of an edge, in grey levels per cell, and the least number of such cells along each axis
-_SHIFT, _STAYING = 0.7, 0.9  # cells within which an edge is in its place, and the share of such edges at rest
+_SHIFT, _STAYING = 0.7, 0.95  # cells within which an edge is in its place, and the share of such edges at rest
 
 
 class View:
@@ -36,28 +36,25 @@ class View:
         """The picture without its noise, and without soft shadows."""
         return np.asarray(cv2.boxFilter(self._grey, cv2.CV_32F, (3, 3)) - cv2.boxFilter(self._grey, cv2.CV_32F, (9, 9)))
 
-    def share_in_place(self, later: View, spread: float = 0.0) -> float:
-        """The share of the edges in both views that have not moved, along the worse axis.
-
-        It is 0 if there are few, or if those in place span less than this share of the frame.
-        """
+    def _is_in_place(self, later: View) -> bool:
+        """Whether two views share enough edges along either axis, and nearly all of these have not moved."""
         changes, is_clear = cv2.absdiff(self._details, later._details), (self._clear & later._clear).view(bool)
         slopes = abs(np.stack([cv2.Sobel(self._details, -1, dx, 1 - dx, scale=1 / 8) for dx in (1, 0)]))
         is_edge = is_clear & (slopes > _SLOPE)
         in_place = is_edge & (changes < _SHIFT * slopes)
         counts = [(np.count_nonzero(one), np.count_nonzero(two)) for one, two in zip(in_place, is_edge, strict=True)]
-        share = min(staying / edges if edges >= _EDGES else 0.0 for staying, edges in counts)
+        if any(edges < _EDGES or staying < _STAYING * edges for staying, edges in counts):
+            return False
         *_, width, height = cv2.boundingRect((in_place[0] | in_place[1]).view(np.uint8))
-        return float(share) if width * height >= spread * changes.size else 0.0
+        return bool(width * height >= _SPREAD * changes.size)
 
     def map_from(self, later: View, guess: Float32Array, tolerance: float = 1.0) -> Float32Array | None:
         """The affine map (3, 3) from the cells of another view to those of this one; None if few corners agree.
 
-        It is exactly the identity if nearly all edges are in their place.
         guess: the same, to within about ten cells. tolerance: in cells, for parallax.
         Corners are followed as by Lucas and Kanade (1981).
         """
-        if self.share_in_place(later, _SPREAD) >= _STAYING:  # plain walls have few corners, and flow follows shadows
+        if self._is_in_place(later):  # plain walls have few corners, and flow follows the shadows on them
             return np.eye(3, dtype=np.float32)
         if len(starts := self._corners) < _CORNERS[0]:
             return None
